@@ -8,8 +8,8 @@
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { closeInTurns } from '../sockets/crowds.ts';
 import { atDismissal } from '../sockets/dismissal.ts';
-import { closeInTurns } from '../sockets/hang-ups.ts';
 import { DEAD_PEER_MS, HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, LINGER_MS, TICK_MS } from './limits.ts';
 import { Pipeline } from './pipeline.ts';
 

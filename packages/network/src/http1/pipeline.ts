@@ -4,6 +4,7 @@
  */
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { inCrowd } from '../sockets/crowds.ts';
 import { SYSTEM_TURNS, TURN_REQUESTS_MAX, TurnShare } from '../sockets/fair-turns.ts';
 import { PIPELINED_MAX, PIPELINED_PAUSE_MS, STALL_MS } from './limits.ts';
 
@@ -36,7 +37,7 @@ export class Pipeline {
   }
 
   add(response: ServerResponse, serve: () => void): void {
-    if (this.unanswered.push({ response, serve }) === 1) this.serveFirst();
+    if (this.unanswered.push({ response, serve }) === 1) inCrowd(this.serveFirst);
     else if (this.isFull) this.socket.pause();
   }
 
@@ -45,12 +46,9 @@ export class Pipeline {
     this.unanswered.shift();
     if (this.isEmpty) return;
     if (this.unanswered.length === PIPELINED_MAX) this.socket.resume();
-    const serveNext = (): void => {
-      if (this.socket.writable) this.serveFirst();
-    };
-    if (!this.isFull) serveNext();
-    else if (SYSTEM_TURNS.hasRivals(this.share)) setTimeout(serveNext, PIPELINED_PAUSE_MS);
-    else setImmediate(serveNext);
+    if (!this.isFull) this.serveFirst();
+    else if (SYSTEM_TURNS.hasRivals(this.share)) setTimeout(this.serveFirst, PIPELINED_PAUSE_MS);
+    else setImmediate(this.serveFirst);
   }
 
   /**
@@ -62,10 +60,11 @@ export class Pipeline {
     if (needsTimeout && this.socket.timeout === 0) this.socket.setTimeout(STALL_MS);
   }
 
-  private serveFirst(): void {
+  private readonly serveFirst = (): void => {
+    if (!this.socket.writable) return;
     // A full pipeline counts as greedy.
     SYSTEM_TURNS.spend(this.share, this.isFull ? TURN_REQUESTS_MAX : 1);
     this.socket.setTimeout(STALL_MS);
     this.unanswered[0]!.serve();
-  }
+  };
 }

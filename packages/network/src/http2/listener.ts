@@ -6,9 +6,9 @@
 
 import type { Server as Http1Server } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { closeInTurns } from '../sockets/crowds.ts';
 import { atDismissal } from '../sockets/dismissal.ts';
 import { FairTurns, SYSTEM_TURNS } from '../sockets/fair-turns.ts';
-import { closeInTurns } from '../sockets/hang-ups.ts';
 import { SYSTEM_CLOCK, type Timer, type TimerClock } from '../timers/timer-clock.ts';
 import { Http2Connection } from './connection.ts';
 import type { ConnectionEnd } from './connection-end.ts';

@@ -39,6 +39,8 @@ export async function createQueue(call: ActionCall): Promise<object> {
   await catchUp(broker.service);
   let queue = broker.named(name);
   while (queue === undefined) {
+    // Choosing a group reads every queue, and one catch-up ends for many calls at once.
+    await call.work?.turn();
     demand(call, name, isForSend(call, wanted) ? 'write' : 'readwrite', FOR_SENDERS);
     const definition = newDefinition(call, wanted);
     await skipLostIds(broker, await highestKnownId(broker, definition));

@@ -8,10 +8,10 @@ import type { ConnectedSession } from '@synod/coordination/tree/session-connecti
 import { NO_SESSION, type ZkIdentity, type ZkSessionId } from '@synod/coordination/tree/znode.ts';
 import type { TurnFlusher } from '@synod/network/http2/connection-output.ts';
 import { usesTls } from '@synod/network/sockets/client-facts.ts';
+import { closeInTurns } from '@synod/network/sockets/crowds.ts';
 import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import { atDismissal } from '@synod/network/sockets/dismissal.ts';
 import { ANSWER_BYTES_A_REQUEST, SYSTEM_TURNS, TurnShare } from '@synod/network/sockets/fair-turns.ts';
-import { closeInTurns } from '@synod/network/sockets/hang-ups.ts';
 import type { Admission, StandingMemory } from '../../../base/admission/admission.ts';
 import { SMALL_BYTES } from '../../../base/admission/limits.ts';
 import { type Audit, SIGN_IN } from '../../../base/log/audit-entry.ts';

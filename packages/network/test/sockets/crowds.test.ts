@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { closeInTurns, TURN_STEPS_MAX } from '../../src/sockets/hang-ups.ts';
+import { closeInTurns, inCrowd, TURN_STEPS_MAX } from '../../src/sockets/crowds.ts';
 
 function connections(count: number) {
   const taken = { steps: 0 };
@@ -12,7 +12,12 @@ function connections(count: number) {
     done();
   };
   const sockets = Array.from({ length: count }, () => {
-    const socket = new Duplex({ allowHalfOpen: false, read() {}, final: step, destroy: (_, done) => step(done) });
+    const socket = new Duplex({
+      allowHalfOpen: false,
+      read() {},
+      final: step,
+      destroy: (_, done) => step(done),
+    });
     closeInTurns(socket);
     return socket.resume();
   });
@@ -33,6 +38,18 @@ for (const [how, stepsEach, hangUp] of [
     }
     await closed;
   });
+
+test('steps keep their order, also those that come while others wait', async () => {
+  const [begun, done]: number[][] = [[], []];
+  for (const count of [3 * TURN_STEPS_MAX, 1, 1, 1, 0]) {
+    for (let left = count; left > 0; left--) {
+      const number = begun!.push(begun!.length) - 1;
+      inCrowd(() => done!.push(number));
+    }
+    await nextTurn();
+  }
+  assert.deepEqual(done, begun);
+});
 
 test('the member closes its connections at once', () => {
   const { sockets, taken } = connections(1_000);

@@ -1,0 +1,34 @@
+/**
+ * Spreads what thousands of connections do at once over turns of the event loop. Node would begin all their requests, or close all of
+ * them, in one turn, at about 50 µs each.
+ */
+import type { Duplex } from 'node:stream';
+import { atTurnEnd } from '../timers/turn-end.ts';
+
+export const TURN_STEPS_MAX = 256;
+
+const waiting: (() => void)[] = [];
+let steps = 0;
+
+/** Runs the step now, unless this turn has had its steps. Steps keep their order. */
+export function inCrowd(step: () => void): void {
+  if (steps++ === 0) atTurnEnd(renew);
+  if (steps > TURN_STEPS_MAX) waiting.push(step);
+  else step();
+}
+
+/** Ending our direction is one step, and closing the descriptor is another. They wait only if the client has hung up. */
+export function closeInTurns(socket: Duplex): void {
+  const { _final: final, _destroy: destroy } = socket;
+  const run = (mayWait: boolean, step: () => void): void => (mayWait ? inCrowd(step) : step());
+  socket._final = (done) => run(socket.readableEnded, () => final.call(socket, done));
+  socket._destroy = (error, done) =>
+    run(socket.readableEnded || error !== null, () => destroy.call(socket, error, done));
+}
+
+function renew(): void {
+  const due = waiting.splice(0, TURN_STEPS_MAX);
+  steps = due.length;
+  if (steps > 0) atTurnEnd(renew);
+  for (const step of due) step();
+}
