@@ -261,3 +261,19 @@ test('S10 a number that no member would propose is refused, and the state still 
   queues.pass(1);
   assert.deepEqual([taken?.number, queues.ready], [1, 1]);
 });
+
+test('many changed queues are written in pieces before a commit, and later changes are not lost', () => {
+  const queues = new QueueMachine();
+  const send = (queue: number) =>
+    queues.run({ ...QUEUES, queue, kind: 'send', invocation: '', messages: [MESSAGE] });
+  for (let queue = 1; queue <= 250; queue++) {
+    queues.run({ ...QUEUES, queue, kind: 'configure', settings: SETTINGS });
+    send(queue);
+  }
+  assert.equal(queues.machine.prepareCommit(), 150);
+  send(1);
+  assert.equal(queues.machine.prepareCommit(), 51);
+  queues.moveByImage(10_000);
+  assertQueueInvariants(queues.store);
+  assert.deepEqual([queues.store.parts.size, queues.ready], [250, 2]);
+});

@@ -10,6 +10,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { Http1Connections } from '../../src/http1/connections.ts';
 import { HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, LINGER_MS, STALL_MS } from '../../src/http1/limits.ts';
+import { inCrowd, TURN_STEPS_MAX } from '../../src/sockets/crowds.ts';
 import { RecordedEvents } from '../recorded-events.ts';
 import { selfSigned } from '../tls/self-signed.ts';
 
@@ -274,3 +275,17 @@ test(
     assert.ok((await textOf(client)).endsWith('got 40000'));
   },
 );
+
+test('a request waits behind a crowd, and is dropped if its client leaves meanwhile', LIMIT, async (t) => {
+  const served: unknown[] = [];
+  const { connections, client, accepted } = await serve(t, ({ url }) => served.push(url));
+  const socket = await accepted;
+  connections.server.prependListener('request', () => {
+    for (let step = 0; step < TURN_STEPS_MAX; step++) inCrowd(() => {});
+  });
+  client.write(get('/'));
+  await once(connections.server, 'request');
+  socket.destroy();
+  await new Promise<void>(inCrowd);
+  assert.deepEqual(served, []);
+});

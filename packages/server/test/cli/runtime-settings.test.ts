@@ -62,9 +62,10 @@ test('the operator’s settings stay', async () => {
   assert.equal(pool, '7');
 });
 
-test('a process that would lose a descriptor does not start again', async () => {
+test('a process that would lose a descriptor or a profile does not start again', async () => {
   assert.equal((await run([], { stdio: ['pipe', 'pipe', 'pipe', 'ipc'] })).pool, undefined);
   assert.equal((await run(['/dev/fd/3'])).pool, undefined);
+  assert.equal((await run([], { env: { NODE_OPTIONS: '--cpu-prof' } })).pool, undefined);
 });
 
 test(
