@@ -1,3 +1,4 @@
+/** What many connections do at once is spread over turns, and none of it is lost. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { Duplex } from 'node:stream';
