@@ -34,7 +34,7 @@ export const QUEUE_TABLES: readonly StateTable[] = [
   { number: JOBS_TABLE, inNewCluster: 'kept' },
 ];
 
-/** Writing one part takes about 50 µs. */
+/** Writing thousands of parts at once would hold the thread. */
 const STORED_PARTS_A_TURN = 100;
 
 export class Queues implements ModuleState<QueueCommand, QueueResult> {

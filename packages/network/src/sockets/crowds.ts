@@ -1,6 +1,6 @@
 /**
  * Spreads what thousands of connections do at once over turns of the event loop. Node would begin all their requests, or close all of
- * them, in one turn, at about 50 µs each.
+ * them, in one turn.
  */
 import type { Duplex } from 'node:stream';
 import { atTurnEnd } from '../timers/turn-end.ts';
