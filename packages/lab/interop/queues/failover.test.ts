@@ -23,7 +23,12 @@ describe('queues under kill -9', { skip: target.name === 'etcd' }, () => {
     const batches = await Promise.all(
       Array.from({ length: 30 }, () => queue.call('SendMessageBatch', entries(10))),
     );
-    await until(async () => (await queue.receive({ VisibilityTimeout: 0 })).length === 0);
+    // A receive moves dead letters for about a second, so an empty answer does not mean that all have left.
+    await until(
+      async () =>
+        (await queue.receive({ VisibilityTimeout: 0 })).length === 0 &&
+        (await queue.counts()).join() === '0,0,0',
+    );
     await cluster.killAll();
     const others = cluster.members.slice(1);
     await Promise.all(others.map((member) => member.start()));
