@@ -123,7 +123,7 @@ export class ConnectionBudget {
  * Connections that have not shown yet whose they are. A newcomer always gets in. If there are too many then, the address
  * with the most loses its oldest.
  */
-export class UnprovedSockets implements Iterable<Socket> {
+export class UnprovedSockets {
   private readonly countMax: number;
   private readonly onDropped: (remoteAddress: string) => void;
   private readonly sources = new Map<Socket, string>();
@@ -135,8 +135,12 @@ export class UnprovedSockets implements Iterable<Socket> {
     this.onDropped = onDropped;
   }
 
-  [Symbol.iterator](): Iterator<Socket> {
-    return this.sources.keys();
+  get size(): number {
+    return this.sources.size;
+  }
+
+  countOf(source: string): number {
+    return this.bySource.get(source)?.size ?? 0;
   }
 
   /** Counts a connection until it is released or closed. */

@@ -6,8 +6,8 @@
  */
 export const FIRST_BYTE_TIMEOUT_MS = 2 * 60 * 60 * 1_000;
 
-/** The longest handshake, and the longest wait for DNS after it. Then the connection is closed. */
+/** The longest wait for the client's hello, for the rest of the handshake, and for DNS after it. Then the connection is closed. */
 export const HANDSHAKE_TIMEOUT_MS = 10_000;
 
-/** Concurrent handshakes on one listening address. Beyond this, the client with the most loses its oldest. */
+/** Concurrent handshakes on one listening address, of about 90 KiB each. Beyond this, the client with the most loses its oldest. */
 export const HANDSHAKES_MAX = 512;

@@ -7,7 +7,6 @@ import { constants } from 'node:crypto';
 import type { Server, Socket } from 'node:net';
 import { createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { type Dns, SYSTEM_DNS } from '../dns/dns.ts';
-import { UnprovedSockets } from '../sockets/connection-budget.ts';
 import { CertificateFiles } from './certificate-files.ts';
 import { commonNameOf, isAllowed } from './certificate-names.ts';
 import {
@@ -18,6 +17,7 @@ import {
   NO_CERTIFICATE,
   REVOKED,
 } from './handshake-failure.ts';
+import { HandshakePlaces } from './handshake-places.ts';
 import { addressRefusal } from './holder-address.ts';
 import { HANDSHAKE_TIMEOUT_MS, HANDSHAKES_MAX } from './limits.ts';
 import { CertificateFailure } from './pem-file.ts';
@@ -27,7 +27,7 @@ import type { TlsConfig } from './tls-config.ts';
 const RECORD_HEAD_BYTES = 5;
 const TOO_MANY: HandshakeFailure = {
   kind: 'tooManyHandshakes',
-  reason: `more than ${HANDSHAKES_MAX} handshakes are under way, and this address has the most. Let it open fewer connections at once`,
+  reason: `more than ${HANDSHAKES_MAX} handshakes are under way, and this address has the most. It can connect again`,
 };
 
 export interface SecureServerOptions {
@@ -58,35 +58,12 @@ export interface SecureServer {
 export function createSecureServer(options: SecureServerOptions): SecureServer {
   const { config, onRefused } = options;
   const files = new CertificateFiles(config.own, config);
-  let inForce = files.options();
   /** The raw sockets of connections that were not handed over yet. */
-  const pending = new UnprovedSockets(HANDSHAKES_MAX, (address) => onRefused(address, TOO_MANY));
+  const pending = new Set<Socket>();
+  const places = new HandshakePlaces((address) => onRefused(address, TOO_MANY));
   /** Node does not tell which raw socket a TLS socket uses. Its events run in the async context of the raw socket. */
-  const below = new AsyncLocalStorage<Socket>();
-  const server = createServer({
-    ...withoutRenegotiation(inForce),
-    noDelay: true,
-    handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
-    requestCert: config.requiresCertificate,
-    rejectUnauthorized: config.requiresCertificate && config.admitsWithoutCertificate !== true,
-    ...(options.protocols.length > 0
-      ? {
-          ALPNCallback: ({ protocols }: { readonly protocols: readonly string[] }) =>
-            options.protocols.find((protocol) => protocols.includes(protocol)),
-        }
-      : {}),
-  });
-  const renewContext = (): string | undefined => {
-    try {
-      const current = files.options();
-      if (current !== inForce) server.setSecureContext(withoutRenegotiation(current));
-      inForce = current;
-      return undefined;
-    } catch (error) {
-      if (error instanceof CertificateFailure) return error.message;
-      throw error;
-    }
-  };
+  const below = new AsyncLocalStorage<{ readonly raw: Socket; readonly freePlace: () => void }>();
+  const { server, renewContext } = renewableServer(options, files);
   // Node's own listener starts the handshake, after we have refreshed the certificate.
   const handshakes = server.listeners('connection');
   server.removeAllListeners('connection');
@@ -98,12 +75,19 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
       socket.destroy();
       return;
     }
-    pending.admit(socket);
-    unlessDiverted(socket, options, () =>
-      below.run(socket, () => {
-        for (const begin of handshakes) begin.call(server, socket);
-      }),
-    );
+    pending.add(socket);
+    socket.once('close', () => pending.delete(socket));
+    const divert = options.diversion?.();
+    // A silent connection takes no place.
+    readFirstRecord(socket, (hello) => {
+      if (divert?.(socket, hello)) return;
+      socket.unshift(hello);
+      places.take(socket, (freePlace) =>
+        below.run({ raw: socket, freePlace }, () => {
+          for (const begin of handshakes) begin.call(server, socket);
+        }),
+      );
+    });
   });
   server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
     // Node returns null if nothing was wrong, although its types exclude that.
@@ -117,9 +101,12 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
     socket.on('error', () => {}).destroy();
   };
   const handOver = (socket: TLSSocket): void => {
-    const raw = below.getStore();
-    if (raw === undefined) throw new Error('a handshake must end in the context of its own connection');
-    pending.release(raw);
+    const connection = below.getStore();
+    if (connection === undefined)
+      throw new Error('a handshake must end in the context of its own connection');
+    const { raw, freePlace } = connection;
+    pending.delete(raw);
+    freePlace();
     const certificate = config.commonNameIsUser ? socket.getPeerX509Certificate() : undefined;
     options.onSocket(socket, certificate === undefined ? undefined : commonNameOf(certificate), raw);
   };
@@ -142,15 +129,34 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   };
 }
 
-function unlessDiverted(socket: Socket, { diversion }: SecureServerOptions, goOn: () => void): void {
-  const divert = diversion?.();
-  if (divert === undefined) goOn();
-  else
-    readFirstRecord(socket, (hello) => {
-      if (divert(socket, hello)) return;
-      socket.unshift(hello);
-      goOn();
-    });
+/** `renewContext` reads the files again, and returns why they are unusable. */
+function renewableServer({ config, protocols: own }: SecureServerOptions, files: CertificateFiles) {
+  let inForce = files.options();
+  const server = createServer({
+    ...withoutRenegotiation(inForce),
+    noDelay: true,
+    handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
+    requestCert: config.requiresCertificate,
+    rejectUnauthorized: config.requiresCertificate && config.admitsWithoutCertificate !== true,
+    ...(own.length > 0
+      ? {
+          ALPNCallback: ({ protocols }: { readonly protocols: readonly string[] }) =>
+            own.find((protocol) => protocols.includes(protocol)),
+        }
+      : {}),
+  });
+  const renewContext = (): string | undefined => {
+    try {
+      const current = files.options();
+      if (current !== inForce) server.setSecureContext(withoutRenegotiation(current));
+      inForce = current;
+      return undefined;
+    } catch (error) {
+      if (error instanceof CertificateFailure) return error.message;
+      throw error;
+    }
+  };
+  return { server, renewContext };
 }
 
 /** In a second handshake of TLS 1.2, a client could replace its checked certificate with any other. */

@@ -1,6 +1,5 @@
 /** How many connections clients get, in total and from one address. */
 import assert from 'node:assert/strict';
-import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import {
@@ -9,23 +8,7 @@ import {
   sourceOf,
   UnprovedSockets,
 } from '../../src/sockets/connection-budget.ts';
-
-class FakeSocket extends EventEmitter {
-  readonly remoteAddress: string | undefined;
-  destroyed = false;
-  bytesRead = 1;
-  _handle = { fd: 3 };
-
-  constructor(remoteAddress?: string) {
-    super();
-    this.remoteAddress = remoteAddress;
-  }
-
-  destroy(): void {
-    this.destroyed = true;
-    this.emit('close');
-  }
-}
+import { FakeSocket } from './fake-socket.ts';
 
 function budgetOf(connectionsMax: number | undefined, connectionsPerAddressMax: number, descriptors = 1_000) {
   const refused: string[] = [];

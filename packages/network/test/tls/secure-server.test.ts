@@ -241,7 +241,7 @@ test('T6 uses only the configured versions and cipher suites', LIMIT, async (t) 
   assert.equal((await old.ask(client)).text, 'welcome member');
 });
 
-test('T11 open connections do not count as handshakes, and survive when handshakes are abandoned', {
+test('T11 more connections than places all get in, and survive when handshakes are abandoned', {
   timeout: 300_000,
 }, async (t) => {
   const { authority, port, abandonHandshakes } = await world(t, {}, { keeps: true });
@@ -260,8 +260,7 @@ test('T11 open connections do not count as handshakes, and survive when handshak
         .on('close', () => reject(new Error('closed')))
         .once('data', () => resolve(socket));
     });
-  const kept = [await stay()];
-  while (kept.length <= HANDSHAKES_MAX) kept.push(...(await Promise.all(Array.from({ length: 27 }, stay))));
+  const kept = await Promise.all(Array.from({ length: HANDSHAKES_MAX + 100 }, stay));
   const half = connectPlain(port, '127.0.0.1');
   await once(half, 'connect');
   // Earlier connections have been accepted when this one has.
