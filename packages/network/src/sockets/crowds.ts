@@ -7,15 +7,24 @@ import { atTurnEnd } from '../timers/turn-end.ts';
 
 export const TURN_STEPS_MAX = 256;
 
-const waiting: (() => void)[] = [];
-let steps = 0;
-
-/** Runs the step now, unless this turn has had its steps. Steps keep their order. */
-export function inCrowd(step: () => void): void {
-  if (steps++ === 0) atTurnEnd(renew);
-  if (steps > TURN_STEPS_MAX) waiting.push(step);
-  else step();
+/** @returns a function that runs a step now, unless this turn has had its steps. Steps keep their order. */
+export function pace(stepsMax: number): (step: () => void) => void {
+  const waiting: (() => void)[] = [];
+  let steps = 0;
+  const renew = (): void => {
+    const due = waiting.splice(0, stepsMax);
+    steps = due.length;
+    if (steps > 0) atTurnEnd(renew);
+    for (const step of due) step();
+  };
+  return (step) => {
+    if (steps++ === 0) atTurnEnd(renew);
+    if (steps > stepsMax) waiting.push(step);
+    else step();
+  };
 }
+
+export const inCrowd = pace(TURN_STEPS_MAX);
 
 /** Ending our direction is one step, and closing the descriptor is another. They wait only if the client has hung up. */
 export function closeInTurns(socket: Duplex): void {
@@ -24,11 +33,4 @@ export function closeInTurns(socket: Duplex): void {
   socket._final = (done) => run(socket.readableEnded, () => final.call(socket, done));
   socket._destroy = (error, done) =>
     run(socket.readableEnded || error !== null, () => destroy.call(socket, error, done));
-}
-
-function renew(): void {
-  const due = waiting.splice(0, TURN_STEPS_MAX);
-  steps = due.length;
-  if (steps > 0) atTurnEnd(renew);
-  for (const step of due) step();
 }

@@ -7,6 +7,7 @@ import { constants } from 'node:crypto';
 import type { Server, Socket } from 'node:net';
 import { createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { type Dns, SYSTEM_DNS } from '../dns/dns.ts';
+import { pace } from '../sockets/crowds.ts';
 import { CertificateFiles } from './certificate-files.ts';
 import { commonNameOf, isAllowed } from './certificate-names.ts';
 import {
@@ -25,6 +26,8 @@ import type { TlsConfig } from './tls-config.ts';
 
 /** type u8 · version u16 · length u16 */
 const RECORD_HEAD_BYTES = 5;
+/** The answer to a hello takes a millisecond or two. */
+const inTurn = pace(8);
 const TOO_MANY: HandshakeFailure = {
   kind: 'tooManyHandshakes',
   reason: `more than ${HANDSHAKES_MAX} handshakes are under way, and this address has the most. It can connect again`,
@@ -83,8 +86,10 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
       if (divert?.(socket, hello)) return;
       socket.unshift(hello);
       places.take(socket, (freePlace) =>
-        below.run({ raw: socket, freePlace }, () => {
-          for (const begin of handshakes) begin.call(server, socket);
+        inTurn(() => {
+          if (socket.destroyed) return;
+          for (const begin of handshakes)
+            below.run({ raw: socket, freePlace }, () => begin.call(server, socket));
         }),
       );
     });

@@ -251,16 +251,18 @@ test('T11 more connections than places all get in, and survive when handshakes a
     cert: shown.certificate,
     key: shown.key,
   });
-  const stay = () =>
+  const stay = (plain = connectPlain(port, '127.0.0.1')) =>
     new Promise<ReturnType<typeof connect>>((resolve, reject) => {
-      const socket = connect({ host: '127.0.0.1', port, secureContext });
+      const socket = connect({ socket: plain, host: '127.0.0.1', secureContext });
       t.after(() => socket.destroy());
       socket
         .on('error', reject)
         .on('close', () => reject(new Error('closed')))
         .once('data', () => resolve(socket));
     });
-  const kept = await Promise.all(Array.from({ length: HANDSHAKES_MAX + 100 }, stay));
+  const opened = Array.from({ length: HANDSHAKES_MAX + 20 }, () => connectPlain(port, '127.0.0.1'));
+  await stay();
+  const kept = await Promise.all(opened.map((plain) => stay(plain)));
   const half = connectPlain(port, '127.0.0.1');
   await once(half, 'connect');
   // Earlier connections have been accepted when this one has.
