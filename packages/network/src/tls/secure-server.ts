@@ -27,7 +27,7 @@ import type { TlsConfig } from './tls-config.ts';
 /** type u8 · version u16 · length u16 */
 const RECORD_HEAD_BYTES = 5;
 /** The answer to a hello takes a millisecond or two. */
-const inTurn = pace(8);
+const HELLOS_A_TURN = 8;
 const TOO_MANY: HandshakeFailure = {
   kind: 'tooManyHandshakes',
   reason: `more than ${HANDSHAKES_MAX} handshakes are under way, and this address has the most. It can connect again`,
@@ -64,6 +64,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   /** The raw sockets of connections that were not handed over yet. */
   const pending = new Set<Socket>();
   const places = new HandshakePlaces((address) => onRefused(address, TOO_MANY));
+  const inTurn = pace(HELLOS_A_TURN);
   /** Node does not tell which raw socket a TLS socket uses. Its events run in the async context of the raw socket. */
   const below = new AsyncLocalStorage<{ readonly raw: Socket; readonly freePlace: () => void }>();
   const { server, renewContext } = renewableServer(options, files);

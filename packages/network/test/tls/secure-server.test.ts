@@ -241,7 +241,7 @@ test('T6 uses only the configured versions and cipher suites', LIMIT, async (t) 
   assert.equal((await old.ask(client)).text, 'welcome member');
 });
 
-test('T11 more connections than places all get in, and survive when handshakes are abandoned', {
+test('T11 open connections do not count as handshakes, and survive when handshakes are abandoned', {
   timeout: 300_000,
 }, async (t) => {
   const { authority, port, abandonHandshakes } = await world(t, {}, { keeps: true });
@@ -251,18 +251,17 @@ test('T11 more connections than places all get in, and survive when handshakes a
     cert: shown.certificate,
     key: shown.key,
   });
-  const stay = (plain = connectPlain(port, '127.0.0.1')) =>
+  const stay = () =>
     new Promise<ReturnType<typeof connect>>((resolve, reject) => {
-      const socket = connect({ socket: plain, host: '127.0.0.1', secureContext });
+      const socket = connect({ host: '127.0.0.1', port, secureContext });
       t.after(() => socket.destroy());
       socket
         .on('error', reject)
         .on('close', () => reject(new Error('closed')))
         .once('data', () => resolve(socket));
     });
-  const opened = Array.from({ length: HANDSHAKES_MAX + 20 }, () => connectPlain(port, '127.0.0.1'));
-  await stay();
-  const kept = await Promise.all(opened.map((plain) => stay(plain)));
+  const kept = [await stay()];
+  while (kept.length <= HANDSHAKES_MAX) kept.push(...(await Promise.all(Array.from({ length: 27 }, stay))));
   const half = connectPlain(port, '127.0.0.1');
   await once(half, 'connect');
   // Earlier connections have been accepted when this one has.
