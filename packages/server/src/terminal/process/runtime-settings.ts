@@ -12,6 +12,8 @@ export interface RuntimeSettings {
 /** Node refuses to start with a flag that its V8 has dropped, so those that Node does not document depend on the version. */
 const V8_MAJOR = Number.parseInt(process.versions.v8, 10);
 
+const MIB = 1024 * 1024;
+
 /** libuv aborts if it cannot start a thread, and the stacks of the large pool take 512 MiB of address space. */
 const TASKS_MIN = 512;
 const limits = read('/proc/self/limits');
@@ -39,6 +41,9 @@ export const MEMBER_RUNTIME: RuntimeSettings = {
     ...(hasFewTasks || hasLittleAddressSpace ? {} : { UV_THREADPOOL_SIZE: '64' }),
     // Each of those threads would keep freed memory for itself.
     MALLOC_ARENA_MAX: '2',
+    // Otherwise malloc raises these to 32 and 64 MiB, and keeps the memory of freed buffers. At 128 KiB, large writes lose a sixth of their rate.
+    MALLOC_MMAP_THRESHOLD_: `${2 * MIB}`,
+    MALLOC_TRIM_THRESHOLD_: `${4 * MIB}`,
   },
 };
 
