@@ -23,7 +23,10 @@ export class HandshakePlaces {
       this.beginWaiting(source);
     };
     socket.once('close', free);
-    this.waiting.set(source, (this.waiting.get(source) ?? new Map()).set(socket, () => begin(free)));
+    this.waiting.set(
+      source,
+      (this.waiting.get(source) ?? new Map()).set(socket, () => begin(free)),
+    );
     this.beginWaiting(source);
   }
 
