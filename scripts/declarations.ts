@@ -68,7 +68,6 @@ function compile(sources: readonly string[], types: string): void {
         declaration: true,
         emitDeclarationOnly: true,
         stripInternal: true,
-        rewriteRelativeImportExtensions: false,
         rootDir: join(root, 'packages'),
         outDir: types,
         lib: ['ES2024', 'ESNext.Array', 'ESNext.Disposable'],
