@@ -33,7 +33,7 @@ export class HandshakePlaces {
   private beginWaiting(source: string): void {
     const { underWay, waiting } = this;
     for (const [socket, begin] of waiting.get(source) ?? []) {
-      // An address takes as many places as it leaves free, and always one.
+      // An address waits once it holds as many places as are still free. Its first handshake never waits.
       if (underWay.countOf(source) >= Math.max(1, HANDSHAKES_MAX - underWay.size)) return;
       waiting.get(source)?.delete(socket);
       if (socket.destroyed) continue;

@@ -30,7 +30,7 @@ const RECORD_HEAD_BYTES = 5;
 const HELLOS_A_TURN = 8;
 const TOO_MANY: HandshakeFailure = {
   kind: 'tooManyHandshakes',
-  reason: `more than ${HANDSHAKES_MAX} handshakes are under way, and this address has the most. It can connect again`,
+  reason: `more than ${HANDSHAKES_MAX} handshakes are under way, and this address has the most. Let clients open fewer connections at once`,
 };
 
 export interface SecureServerOptions {

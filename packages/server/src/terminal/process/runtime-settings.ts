@@ -41,7 +41,8 @@ export const MEMBER_RUNTIME: RuntimeSettings = {
     ...(hasFewTasks || hasLittleAddressSpace ? {} : { UV_THREADPOOL_SIZE: '64' }),
     // Each of those threads would keep freed memory for itself.
     MALLOC_ARENA_MAX: '2',
-    // Otherwise malloc raises these to 32 and 64 MiB, and keeps the memory of freed buffers. At 128 KiB, large writes lose a sixth of their rate.
+    // By default malloc raises these thresholds up to 32 and 64 MiB, and then keeps the memory of freed buffers.
+    // An mmap threshold of 128 KiB slows large writes by a sixth.
     MALLOC_MMAP_THRESHOLD_: `${2 * MIB}`,
     MALLOC_TRIM_THRESHOLD_: `${4 * MIB}`,
   },
