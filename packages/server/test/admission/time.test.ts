@@ -47,6 +47,35 @@ test('AD1 a turn has a budget, which is shorter while several clients are active
   assert.equal(total(floods) - before, SHARED_TURN_MS);
 });
 
+for (const [rival, everyMs, operations, isShort] of [
+  ['as busy', 1, 4, false],
+  ['busy, but far less', 1, 1, true],
+  ['modest', 20, 4, true],
+] as const)
+  test(`AD1 beside a busy client, one that is ${rival} gets ${isShort ? 'short' : 'long'} turns`, () => {
+    const world = new SteppedAdmission();
+    const write = (user: string, address: string, count: number): void => {
+      const work = world.begin('', 'write', address);
+      work.run(() => {});
+      work.identify(user);
+      work.run(() => work.mayWrite(0, count, assert.fail));
+      work.end();
+    };
+    for (; world.nowMs < 3_000; world.nowMs++, world.turns()) {
+      write('a', '10.0.0.1', 4);
+      if (world.nowMs % everyMs === 0) write('b', '10.0.0.2', operations);
+    }
+    const flood = times(100, () => world.flood(world.begin('a')));
+    world.turns();
+    assert.equal(total(flood), isShort ? SHARED_TURN_MS : TURN_MS);
+    // A newcomer counts from its first job.
+    world.begin('c').run(() => {});
+    world.turns(2);
+    const before = total(flood);
+    world.turns();
+    assert.equal(total(flood) - before, SHARED_TURN_MS);
+  });
+
 test('a job can close its turn', () => {
   const world = new SteppedAdmission();
   const work = world.begin('a');

@@ -2,7 +2,7 @@
 
 /** Clients' jobs may take this long in a turn of the event loop, plus one job. The others wait for the next turn. */
 export const TURN_MS = 10;
-/** The same while several clients are active. A write takes about six turns, so short turns keep it fast. */
+/** The same while several clients are active, unless all of them are busy. A write takes about six turns, so short turns keep it fast. */
 export const SHARED_TURN_MS = 1;
 /** Node accepts one connection in a turn. For each millisecond of a turn's budget, so many turns in a row may do only that. */
 export const ACCEPTING_TURNS_A_MS = 8;
@@ -10,6 +10,9 @@ export const ACCEPTING_TURNS_A_MS = 8;
 export const TRANSFER_BYTES_A_MS = 256 * 1024;
 /** A client counts as active for this long after a job. */
 export const ACTIVE_MS = 1_000;
+/** A client is busy if it causes so many operations a second, and this share of the busiest client's. See `OPERATION_WEIGHT`. */
+export const BUSY_OPERATIONS_A_SECOND = 200;
+export const BUSY_SHARE = 1 / 3;
 /** For this long after a request has given up waiting, the newest of its lane goes first. */
 export const NEWEST_FIRST_MS = 1_000;
 /** A lane is overrun once its requests have kept giving up for this long. */

@@ -2,8 +2,9 @@
  * Gives clients' jobs a budget of time in each turn of the event loop. Consensus has no budget, so it runs in every turn. Jobs
  * beyond the budget wait in their lanes, and take fair turns by the time that they have used.
  */
-import type { LaneClient, LaneJob, Lanes, RequestLane } from './lanes.ts';
-import { ACCEPTING_TURNS_A_MS, ACTIVE_MS, SHARED_TURN_MS, TURN_MS } from './limits.ts';
+import { ActiveClients } from './active-clients.ts';
+import type { LaneJob, Lanes, RequestLane } from './lanes.ts';
+import { ACCEPTING_TURNS_A_MS, SHARED_TURN_MS, TURN_MS } from './limits.ts';
 
 export interface TurnClock {
   nowMs(): number;
@@ -31,8 +32,7 @@ export class Turns {
   private jobBeganMs: number | undefined = undefined;
   /** The job that `goesOnNow` has begun. */
   private open: { readonly lane: RequestLane; readonly request: object } | undefined = undefined;
-  private lastClient: LaneClient | undefined = undefined;
-  private sharedUntilMs = Number.NEGATIVE_INFINITY;
+  readonly clients = new ActiveClients();
   turnEndedMs: number;
   private accepted = 0;
   private acceptingTurns = 0;
@@ -45,7 +45,12 @@ export class Turns {
 
   /** Whether several clients were active lately. */
   get isShared(): boolean {
-    return this.turnEndedMs < this.sharedUntilMs;
+    return this.clients.areSeveral(this.turnEndedMs);
+  }
+
+  /** Whether one of them asks for little. */
+  get isUnequal(): boolean {
+    return this.clients.areUnequal(this.turnEndedMs);
   }
 
   /** Runs the job now if the turn has time left, and no earlier job of its lane waits. @returns whether it did */
@@ -99,7 +104,7 @@ export class Turns {
   }
 
   private get budgetMs(): number {
-    return this.isShared ? SHARED_TURN_MS : TURN_MS;
+    return this.isUnequal ? SHARED_TURN_MS : TURN_MS;
   }
 
   private get isSpent(): boolean {
@@ -163,15 +168,6 @@ export class Turns {
     this.busyMs += tookMs;
     lane.busyMs += tookMs;
     if (this.waitingCount > 0) lane.charge(tookMs);
-    this.noteClient(lane.client, beganMs);
-  }
-
-  /** A request may have jobs before its user is known. So a job without a user is no second client, if it has the same address. */
-  private noteClient(client: LaneClient, nowMs: number): void {
-    const { lastClient = client } = this;
-    if (client !== lastClient && client.owner === lastClient.address) return;
-    if (client.name !== lastClient.name && client.address !== lastClient.owner)
-      this.sharedUntilMs = nowMs + ACTIVE_MS;
-    this.lastClient = client;
+    this.clients.noteJob(lane.client, beganMs);
   }
 }

@@ -2,7 +2,7 @@
 
 import type { PartSink } from '@synod/network/sockets/part-sink.ts';
 import type { ByteBudget, ByteHolding, LimitedWait } from './byte-budget.ts';
-import type { Lanes, RequestKind, RequestLane, RequestOrigin } from './lanes.ts';
+import type { LaneClient, Lanes, RequestKind, RequestLane, RequestOrigin } from './lanes.ts';
 import { LONG_WAIT_MS, OPERATION_WEIGHT, REQUEST_BYTES, SMALL_BYTES, TRANSFER_BYTES_A_MS } from './limits.ts';
 import type { AnswerPlan, AnswerReader, Build, LongAnswer, LongAnswers } from './long-answers.ts';
 import type { TurnClock, Turns } from './turns.ts';
@@ -31,6 +31,8 @@ export class Work {
   private readonly parts: WorkParts;
   private requester: RequestOrigin;
   private knownLane: RequestLane | undefined = undefined;
+  /** Whose jobs it had before `identify`. */
+  private firstClient: LaneClient | undefined = undefined;
   private holding: ByteHolding | undefined = undefined;
   private windowed: WindowedWrite | undefined = undefined;
   /** Set while it waits for its turn, or in its client's window. */
@@ -49,6 +51,7 @@ export class Work {
   identify(user: string | undefined, kind: RequestKind = this.requester.kind): void {
     this.requester = { ...this.requester, user: user ?? '', kind };
     if (this.knownLane !== undefined && this.knownLane.requests > 0) this.knownLane.requests--;
+    this.firstClient ??= this.knownLane?.client;
     this.knownLane = undefined;
     this.hasBegun = false;
   }
@@ -260,6 +263,11 @@ export class Work {
   end(): void {
     if (this.isOver) return;
     this.isOver = true;
+    const { clients, turnEndedMs } = this.parts.turns;
+    const operations = Math.max(1, (this.windowed?.weight ?? 0) / OPERATION_WEIGHT);
+    const client = this.knownLane?.client;
+    clients.noteEnd(client, operations, turnEndedMs);
+    if (this.firstClient !== client) clients.noteEnd(this.firstClient, operations, turnEndedMs);
     if (this.waitsSinceMs !== undefined) {
       const nowMs = this.parts.clock.nowMs();
       if (nowMs - this.waitsSinceMs >= LONG_WAIT_MS) this.lane.gaveUp(nowMs);

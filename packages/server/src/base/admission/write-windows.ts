@@ -166,7 +166,7 @@ export class WriteWindows {
     if (2 * windowWeight < this.weightMax) return;
     const allowedMs =
       this.lightMs +
-      Math.max(this.turns.isShared ? WRITE_DELAY_MS : LONG_WAIT_MS, WRITE_DELAY_SHARE * this.lightMs);
+      Math.max(this.turns.isUnequal ? WRITE_DELAY_MS : LONG_WAIT_MS, WRITE_DELAY_SHARE * this.lightMs);
     const fitting = windowWeight * Math.min(this.rest > 0 ? 1 : 2, allowedMs / tookMs);
     const resized = this.weightMax + ((fitting - this.weightMax) * ownWeight) / windowWeight;
     this.weightMax = Math.min(Math.max(resized, WINDOW_WEIGHT_MIN), WINDOW_WEIGHT_MAX);
