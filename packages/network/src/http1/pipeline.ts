@@ -37,7 +37,7 @@ export class Pipeline {
   }
 
   add(response: ServerResponse, serve: () => void): void {
-    if (this.unanswered.push({ response, serve }) === 1) inCrowd(this.serveFirst);
+    if (this.unanswered.push({ response, serve }) === 1) inCrowd(this.socket, this.serveFirst);
     else if (this.isFull) this.socket.pause();
   }
 

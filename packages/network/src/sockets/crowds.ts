@@ -2,34 +2,97 @@
  * Spreads what thousands of connections do at once over turns of the event loop. Node would begin all their requests, or close all of
  * them, in one turn.
  */
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { atTurnEnd } from '../timers/turn-end.ts';
+import { sourceOf } from './connection-budget.ts';
 
-export const TURN_STEPS_MAX = 256;
+export const TURN_STEPS_MAX = 128;
+/** So many held connections of a port are served in a turn that accepts none. */
+export const TURN_ARRIVALS_MAX = 4;
+/** While more arrive, one held connection is served for so many that are accepted. */
+export const ACCEPTED_A_SERVED = 8;
 
-/** @returns a function that runs a step now, unless this turn has had its steps. Steps keep their order. */
-export function pace(stepsMax: number): (step: () => void) => void {
-  const waiting: (() => void)[] = [];
+type CrowdMember = Partial<Pick<Socket, 'remoteAddress'>>;
+type Step = () => void;
+
+const sourceOfMember = (socket: CrowdMember): string => sourceOf(socket.remoteAddress ?? '');
+
+/** Addresses take turns, and the steps of each keep their order. */
+class WaitingSteps {
+  /** The first in the map is next. */
+  readonly bySource = new Map<string, Step[]>();
+
+  add(source: string, step: Step): void {
+    const queue = this.bySource.get(source);
+    if (queue === undefined) this.bySource.set(source, [step]);
+    else queue.push(step);
+  }
+
+  take(countMax: number): Step[] {
+    const due: Step[] = [];
+    for (const [source, queue] of this.bySource) {
+      this.bySource.delete(source);
+      if (queue.length > 1) this.bySource.set(source, queue);
+      if (due.push(queue.shift()!) === countMax) break;
+    }
+    return due;
+  }
+}
+
+/** @returns a function that runs a step now, unless this turn has had its steps */
+export function pace(stepsMax: number): (socket: CrowdMember, step: Step) => void {
+  const waiting = new WaitingSteps();
   let steps = 0;
   const renew = (): void => {
-    const due = waiting.splice(0, stepsMax);
+    const due = waiting.take(stepsMax);
     steps = due.length;
     if (steps > 0) atTurnEnd(renew);
     for (const step of due) step();
   };
-  return (step) => {
+  return (socket, step) => {
     if (steps++ === 0) atTurnEnd(renew);
-    if (steps > stepsMax) waiting.push(step);
+    if (steps > stepsMax) waiting.add(sourceOfMember(socket), step);
     else step();
+  };
+}
+
+/**
+ * Node accepts one connection of a port in a turn, in the order of the system's queue. If each were served at once, a newcomer would wait
+ * for the whole crowd before it. So connections that come from one address in a row are held, until the system's queue is empty.
+ * @returns a function that takes each accepted connection of one port
+ */
+export function holdCrowds(): (socket: CrowdMember, serve: Step) => void {
+  const held = new WaitingSteps();
+  /** Undefined: the port is at rest. */
+  let lastSource: string | undefined;
+  let hasAccepted = false;
+  let acceptedCount = 0;
+  const endTurn = (): void => {
+    const due = hasAccepted ? [] : held.take(TURN_ARRIVALS_MAX);
+    if (hasAccepted || held.bySource.size > 0) atTurnEnd(endTurn);
+    else lastSource = undefined;
+    hasAccepted = false;
+    for (const serve of due) serve();
+  };
+  return (socket, serve) => {
+    if (lastSource === undefined) atTurnEnd(endTurn);
+    const source = sourceOfMember(socket);
+    const isInCrowd = source === lastSource || held.bySource.has(source);
+    lastSource = source;
+    hasAccepted = true;
+    if (isInCrowd) held.add(source, serve);
+    else serve();
+    if (++acceptedCount % ACCEPTED_A_SERVED === 0) held.take(1)[0]?.();
   };
 }
 
 export const inCrowd = pace(TURN_STEPS_MAX);
 
 /** Ending our direction is one step, and closing the descriptor is another. They wait only if the client has hung up. */
-export function closeInTurns(socket: Duplex): void {
+export function closeInTurns(socket: Duplex & CrowdMember): void {
   const { _final: final, _destroy: destroy } = socket;
-  const run = (mayWait: boolean, step: () => void): void => (mayWait ? inCrowd(step) : step());
+  const run = (mayWait: boolean, step: Step): void => (mayWait ? inCrowd(socket, step) : step());
   socket._final = (done) => run(socket.readableEnded, () => final.call(socket, done));
   socket._destroy = (error, done) =>
     run(socket.readableEnded || error !== null, () => destroy.call(socket, error, done));

@@ -11,3 +11,6 @@ export const HANDSHAKE_TIMEOUT_MS = 10_000;
 
 /** Concurrent handshakes on one listening address, of about 90 KiB each. Beyond this, the client with the most loses its oldest. */
 export const HANDSHAKES_MAX = 512;
+
+/** Further handshakes begin in a later turn of the event loop. The answer to a hello takes a millisecond or two. */
+export const HELLOS_A_TURN = 8;

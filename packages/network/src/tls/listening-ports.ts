@@ -3,21 +3,21 @@
  * both, as in etcd; the first byte of a connection decides. What travels inside is the caller's business.
  */
 import { createServer, type Server, type Socket } from 'node:net';
+import { holdCrowds } from '../sockets/crowds.ts';
 import { listeningPort, openPort } from '../sockets/open-port.ts';
 import { placeOf, type SocketAddress } from '../sockets/socket-address.ts';
 import { isTlsStart } from './handshake-failure.ts';
 import { FIRST_BYTE_TIMEOUT_MS } from './limits.ts';
 import type { SecureServer } from './secure-server.ts';
 
-/** `false`: there are too many connections, and this one was closed. */
-export type SocketAdmission = (socket: Socket) => boolean;
-
 export interface PortOptions {
-  /** Undefined: no limit on connections. */
-  readonly admit?: SocketAdmission | undefined;
+  /** `false`: there are too many connections, and this one was closed. Undefined: no limit. */
+  readonly admit?: ((socket: Socket) => boolean) | undefined;
+  /** See `holdCrowds`. Undefined: true. */
+  readonly holdsCrowds?: boolean;
   readonly onPlain: (socket: Socket) => void;
-  /** Creates the TLS server of one port. It must call `admit` before a handshake. */
-  readonly secure: (admit: SocketAdmission | undefined) => SecureServer;
+  /** Creates the TLS server of one port. */
+  readonly secure: () => SecureServer;
   /**
    * A connection could not be accepted, for example because there is no file descriptor left. The port stays open.
    */
@@ -29,8 +29,8 @@ export class ListeningPorts {
   /** One for each address, in order. Addresses that share a port share a server. */
   private readonly servers: Server[] = [];
   private readonly secureServers: SecureServer[] = [];
-  /** Connections to shared ports that have sent nothing yet. */
-  private readonly silent = new Set<Socket>();
+  /** Connections that are held, or have sent nothing to a shared port yet. */
+  private readonly waiting = new Set<Socket>();
 
   constructor(options: PortOptions) {
     this.options = options;
@@ -69,28 +69,31 @@ export class ListeningPorts {
       (server) => new Promise<void>((resolve) => server.close(() => resolve())),
     );
     for (const secure of this.secureServers) secure.abandonHandshakes();
-    for (const socket of this.silent) socket.destroy();
+    for (const socket of this.waiting) socket.destroy();
     await Promise.all(closed);
   }
 
   private serverFor(spoken: 'plain' | 'secure' | 'both'): Server {
-    const { admit, onPlain } = this.options;
-    if (spoken === 'secure') return this.secureServer(admit).server;
-    const secure = spoken === 'both' ? this.secureServer(undefined) : undefined;
-    return createServer({ noDelay: true }, (socket) => {
+    const { admit, onPlain, holdsCrowds = true } = this.options;
+    const secure = spoken === 'plain' ? undefined : this.options.secure();
+    if (secure !== undefined) this.secureServers.push(secure);
+    const handOver = (socket: Socket, isTls: boolean): void =>
+      isTls ? void secure!.server.emit('connection', socket) : onPlain(socket);
+    const serve = (socket: Socket): void => {
+      this.waiting.delete(socket);
+      if (socket.destroyed) return;
+      // As Node leaves a socket that it has not paused: it reads ahead, and flows when somebody listens.
+      Object.assign(socket, { readableFlowing: null }).read(0);
+      if (spoken === 'both') this.untilSpoken(socket, (isTls) => handOver(socket, isTls));
+      else handOver(socket, spoken === 'secure');
+    };
+    const hold = holdsCrowds ? holdCrowds() : undefined;
+    return createServer({ noDelay: true, pauseOnConnect: true }, (socket) => {
       if (admit?.(socket) === false) return;
-      if (secure === undefined) onPlain(socket);
-      else
-        this.untilSpoken(socket, (isTls) =>
-          isTls ? secure.server.emit('connection', socket) : onPlain(socket),
-        );
+      this.waiting.add(socket);
+      if (hold === undefined) serve(socket);
+      else hold(socket, () => serve(socket));
     });
-  }
-
-  private secureServer(admit: SocketAdmission | undefined): SecureServer {
-    const secure = this.options.secure(admit);
-    this.secureServers.push(secure);
-    return secure;
   }
 
   /** Waits for the first byte. The next reader of the socket gets it again. */
@@ -98,13 +101,13 @@ export class ListeningPorts {
     const gone = (): void => {
       socket.destroy();
     };
-    this.silent.add(socket);
+    this.waiting.add(socket);
     socket.setTimeout(FIRST_BYTE_TIMEOUT_MS, gone);
     socket.on('error', gone);
     socket.on('end', gone);
-    socket.on('close', () => this.silent.delete(socket));
+    socket.on('close', () => this.waiting.delete(socket));
     socket.once('data', (bytes: Buffer) => {
-      this.silent.delete(socket);
+      this.waiting.delete(socket);
       socket.setTimeout(0).off('timeout', gone).off('error', gone).off('end', gone);
       socket.pause();
       socket.unshift(bytes);

@@ -20,14 +20,12 @@ import {
 } from './handshake-failure.ts';
 import { HandshakePlaces } from './handshake-places.ts';
 import { addressRefusal } from './holder-address.ts';
-import { HANDSHAKE_TIMEOUT_MS, HANDSHAKES_MAX } from './limits.ts';
+import { HANDSHAKE_TIMEOUT_MS, HANDSHAKES_MAX, HELLOS_A_TURN } from './limits.ts';
 import { CertificateFailure } from './pem-file.ts';
 import type { TlsConfig } from './tls-config.ts';
 
 /** type u8 · version u16 · length u16 */
 const RECORD_HEAD_BYTES = 5;
-/** The answer to a hello takes a millisecond or two. */
-const HELLOS_A_TURN = 8;
 const TOO_MANY: HandshakeFailure = {
   kind: 'tooManyHandshakes',
   reason: `more than ${HANDSHAKES_MAX} handshakes are under way, and this address has the most. Let clients open fewer connections at once`,
@@ -39,11 +37,9 @@ export interface SecureServerOptions {
   readonly protocols: readonly string[];
   /**
    * @param commonName from a verified certificate, if common names are users
-   * @param raw the socket that `admit` has seen
+   * @param raw the socket below TLS
    */
   readonly onSocket: (socket: TLSSocket, commonName: string | undefined, raw: Socket) => void;
-  /** `false`: there are too many connections, and this one was closed before its handshake. Undefined: no limit. */
-  readonly admit?: ((socket: Socket) => boolean) | undefined;
   readonly onRefused: (remoteAddress: string, failure: HandshakeFailure) => void;
   /** Asked for each connection. The function that it gives sees the client's hello, and returns whether it has taken the socket. */
   readonly diversion?: () => ((socket: Socket, hello: Buffer) => boolean) | undefined;
@@ -72,7 +68,6 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   const handshakes = server.listeners('connection');
   server.removeAllListeners('connection');
   server.on('connection', (socket: Socket) => {
-    if (options.admit?.(socket) === false) return;
     const failure = renewContext();
     if (failure !== undefined) {
       onRefused('listener', { kind: 'files', reason: failure });
@@ -87,7 +82,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
       if (divert?.(socket, hello)) return;
       socket.unshift(hello);
       places.take(socket, (freePlace) =>
-        inTurn(() => {
+        inTurn(socket, () => {
           if (socket.destroyed) return;
           for (const begin of handshakes)
             below.run({ raw: socket, freePlace }, () => begin.call(server, socket));

@@ -281,11 +281,11 @@ test('a request waits behind a crowd, and is dropped if its client leaves meanwh
   const { connections, client, accepted } = await serve(t, ({ url }) => served.push(url));
   const socket = await accepted;
   connections.server.prependListener('request', () => {
-    for (let step = 0; step < TURN_STEPS_MAX; step++) inCrowd(() => {});
+    for (let step = 0; step < TURN_STEPS_MAX; step++) inCrowd(socket, () => {});
   });
   client.write(get('/'));
   await once(connections.server, 'request');
   socket.destroy();
-  await new Promise<void>(inCrowd);
+  await new Promise<void>((resolve) => inCrowd(socket, resolve));
   assert.deepEqual(served, []);
 });

@@ -4,7 +4,15 @@ import { once } from 'node:events';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { closeInTurns, inCrowd, TURN_STEPS_MAX } from '../../src/sockets/crowds.ts';
+import {
+  ACCEPTED_A_SERVED,
+  closeInTurns,
+  holdCrowds,
+  inCrowd,
+  pace,
+  TURN_ARRIVALS_MAX,
+  TURN_STEPS_MAX,
+} from '../../src/sockets/crowds.ts';
 
 function connections(count: number) {
   const taken = { steps: 0 };
@@ -45,11 +53,38 @@ test('steps keep their order, also those that come while others wait', async () 
   for (const count of [3 * TURN_STEPS_MAX, 1, 1, 1, 0]) {
     for (let left = count; left > 0; left--) {
       const number = begun!.push(begun!.length) - 1;
-      inCrowd(() => done!.push(number));
+      inCrowd({}, () => done!.push(number));
     }
     await nextTurn();
   }
   assert.deepEqual(done, begun);
+});
+
+test('a step does not wait behind the crowd of another address, or of another IPv6 network', async () => {
+  const inTurn = pace(2);
+  const done: string[] = [];
+  for (let host = 1; host <= 100; host++)
+    inTurn({ remoteAddress: `fd00::${host}` }, () => done.push('crowd'));
+  inTurn({ remoteAddress: '10.0.0.1' }, () => done.push('quiet'));
+  while (done.length < 101) await nextTurn();
+  assert.equal(done.indexOf('quiet'), 3);
+});
+
+test("a crowd's connections are held while more arrive, and those of other addresses are not", async () => {
+  const hold = holdCrowds();
+  const served: string[] = [];
+  const arrive = (remoteAddress: string) => {
+    hold({ remoteAddress }, () => served.push(remoteAddress));
+    return nextTurn();
+  };
+  for (let left = 2 * ACCEPTED_A_SERVED; left > 0; left--) await arrive('crowd');
+  for (const address of ['quiet', 'crowd', 'pair', 'pair']) await arrive(address);
+  assert.deepEqual(served.splice(0), ['crowd', 'crowd', 'crowd', 'quiet', 'pair']);
+  await nextTurn();
+  assert.deepEqual(served, ['crowd', 'pair', ...Array(TURN_ARRIVALS_MAX - 2).fill('crowd')]);
+  while (served.length < 2 * ACCEPTED_A_SERVED - 1) await nextTurn();
+  await arrive('crowd');
+  assert.equal(served.length, 2 * ACCEPTED_A_SERVED, 'the port is at rest again');
 });
 
 test('the member closes its connections at once', () => {

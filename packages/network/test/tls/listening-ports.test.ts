@@ -36,7 +36,7 @@ async function listening(t: TestContext, addresses: (path: string) => readonly S
       return true;
     },
     onPlain: answer('plain'),
-    secure: (admit) =>
+    secure: () =>
       createSecureServer({
         config: {
           own,
@@ -46,7 +46,6 @@ async function listening(t: TestContext, addresses: (path: string) => readonly S
           versionMin: 'TLSv1.2',
         },
         protocols: [],
-        admit,
         onSocket: answer('secure'),
         onRefused: (_, { reason }) => assert.fail(reason),
       }),
@@ -94,6 +93,27 @@ test('an address with one scheme accepts only that', LIMIT, async (t) => {
   assert.equal(await plainly.plain('hello'), 'plain hello');
   assert.match(await plainly.secure('hello').catch(String), /^Error|^$/);
   assert.equal((await listening(t, (path) => [{ path, isSecure: true }])).admitted.all.length, 0);
+});
+
+for (const schemes of [[false], [true], [false, true]])
+  test(`a crowd is accepted first, and then served (TLS: ${schemes})`, LIMIT, async (t) => {
+    const port = await listening(t, (path) => schemes.map((isSecure) => ({ path, isSecure })));
+    const how = schemes.at(-1) ? 'secure' : 'plain';
+    const answers = Array.from({ length: 20 }, (_, at) => port[how](`${at}`));
+    await port.admitted.until(() => port.admitted.all.length === 20);
+    assert.ok(port.admitted.all.filter((socket) => socket.bytesRead > 0).length < 5);
+    assert.deepEqual(
+      await Promise.all(answers),
+      answers.map((_, at) => `${how} ${at}`),
+    );
+  });
+
+test('closing ends the connections that are held', LIMIT, async (t) => {
+  const { ports, plain, admitted } = await listening(t, (path) => [{ path }]);
+  const answers = Array.from({ length: 20 }, () => plain('hello').catch(() => ''));
+  await admitted.until(() => admitted.all.length === 20);
+  await ports.close();
+  assert.ok((await Promise.all(answers)).filter(Boolean).length < 5);
 });
 
 test('addresses with port 0 share no port', LIMIT, async (t) => {

@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect as connectPlain } from 'node:net';
+import { text as textOf } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { type ConnectionOptions, connect, createSecureContext } from 'node:tls';
 import type { Dns } from '../../src/dns/dns.ts';
-import { HANDSHAKES_MAX } from '../../src/tls/limits.ts';
+import { HANDSHAKES_MAX, HELLOS_A_TURN } from '../../src/tls/limits.ts';
 import { SecureDialer } from '../../src/tls/secure-dialer.ts';
 import { createSecureServer } from '../../src/tls/secure-server.ts';
 import type { TlsConfig } from '../../src/tls/tls-config.ts';
@@ -79,7 +80,7 @@ async function world(t: TestContext, rules: Partial<TlsConfig> = {}, { keeps, dn
       socket.on('close', () => resolve({ text, alpn, serial }));
     });
   };
-  return { authority, folder, refused, port, ask, abandonHandshakes };
+  return { authority, folder, refused, port, ask, abandonHandshakes, server: secure.server };
 }
 
 for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
@@ -320,4 +321,25 @@ test('T11 silent connections of one address make way for a newcomer', LIMIT, asy
   });
   await Promise.all(silent.map((socket) => once(socket, 'connect')));
   assert.equal((await ask(authority.issue())).text, 'welcome member');
+});
+
+test('T11 more hellos than there are places are all answered, a few in each turn', LIMIT, async (t) => {
+  const { authority, port, server, refused } = await world(t, { requiresCertificate: false });
+  const count = HANDSHAKES_MAX + 20;
+  const accepted = new RecordedEvents<number>();
+  server.on('connection', () => accepted.push(1));
+  const sockets = Array.from({ length: count }, () => connectPlain(port, '127.0.0.1'));
+  await accepted.until(() => accepted.all.length === count);
+  // In TLS 1.3 the server makes this key when it answers a hello.
+  let [inTurn, mostInTurn] = [0, 0];
+  server.on('keylog', (line) => {
+    if (!line.includes('SERVER_HANDSHAKE_TRAFFIC_SECRET')) return;
+    if (inTurn++ === 0) setImmediate(() => (inTurn = 0));
+    mostInTurn = Math.max(mostInTurn, inTurn);
+  });
+  const secureContext = createSecureContext({ ca: authority.certificate });
+  const greetings = sockets.map((socket) => textOf(connect({ socket, host: '127.0.0.1', secureContext })));
+  assert.deepEqual(new Set(await Promise.all(greetings)), new Set(['welcome undefined']));
+  assert.deepEqual(refused.all, []);
+  assert.ok(mostInTurn > 0 && mostInTurn <= 2 * HELLOS_A_TURN, `${mostInTurn} hellos in a turn`);
 });

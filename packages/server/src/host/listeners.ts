@@ -144,12 +144,11 @@ export class Listeners {
     const listening = new ListeningPorts({
       admit: (socket) => this.connections.admit(socket) && admits(socket),
       onPlain: accept,
-      secure: (admit) => {
+      secure: () => {
         assert(tls !== undefined, 'the configuration has a certificate if an address is secure');
         return createSecureServer({
           config: tlsOfPort(tls, port),
           protocols,
-          admit,
           onSocket: accept,
           onRefused: (address, failure) => refusals.report(address, failure),
         });

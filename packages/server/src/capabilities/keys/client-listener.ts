@@ -13,7 +13,7 @@ import type { Http2Counters, Http2Listener } from '@synod/network/http2/listener
 import type { ConnectionBudget } from '@synod/network/sockets/connection-budget.ts';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
-import { ListeningPorts, type SocketAdmission } from '@synod/network/tls/listening-ports.ts';
+import { ListeningPorts } from '@synod/network/tls/listening-ports.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { Admission } from '../../base/admission/admission.ts';
 import { REFUSAL_LOG_INTERVAL_MS } from '../../base/log/limits.ts';
@@ -110,7 +110,7 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
   const ports = new ListeningPorts({
     admit: connections && ((socket) => connections.admit(socket)),
     onPlain: (socket) => listener.accept(socket),
-    secure: (admit) => secureServer(listener, refusals, config, admit),
+    secure: () => secureServer(listener, refusals, config),
     onTrouble: options.onTrouble,
   });
   const destroy = (): void => {
@@ -146,7 +146,6 @@ function secureServer(
   listener: Http2Listener,
   refusals: Refusals,
   config: ClientListenerConfig,
-  admit: SocketAdmission | undefined,
 ): SecureServer {
   const { clientTls } = config;
   assert(clientTls !== undefined, 'the configuration has a certificate if an address is secure');
@@ -154,7 +153,6 @@ function secureServer(
     config: tlsOfPort(clientTls, 'etcd'),
     // gRPC clients offer HTTP/2 only. Clients that offer both, such as curl and browsers, get HTTP/1.1 where it is served.
     protocols: hasOwnHttpPorts(config) ? ['h2'] : ['http/1.1', 'h2'],
-    admit,
     onSocket: (socket, commonName) => listener.accept(socket, commonName),
     onRefused: (address, failure) => refusals.report(address, failure),
   });

@@ -20,7 +20,7 @@ import type { RepairRequest, RepairVerdict } from '@synod/coordination/control/g
 import type { Dns } from '@synod/network/dns/dns.ts';
 import { UnprovedSockets } from '@synod/network/sockets/connection-budget.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
-import { ListeningPorts, type SocketAdmission } from '@synod/network/tls/listening-ports.ts';
+import { ListeningPorts } from '@synod/network/tls/listening-ports.ts';
 import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
@@ -156,8 +156,10 @@ export class PeerTransport implements Transport {
     );
     this.listening = new ListeningPorts({
       admit: (socket) => this.strangers.admit(socket),
+      // A held connection would stay a stranger, and might be dropped.
+      holdsCrowds: false,
       onPlain: (socket) => this.accept(socket),
-      secure: (admit) => this.secureServer(admit),
+      secure: () => this.secureServer(),
       onTrouble: (error) =>
         this.refusals.report('listener', {
           kind: 'listener',
@@ -358,7 +360,7 @@ export class PeerTransport implements Transport {
     };
   }
 
-  private secureServer(admit: SocketAdmission | undefined): SecureServer {
+  private secureServer(): SecureServer {
     const { tls, dns } = this.options;
     assert(tls !== undefined, 'the configuration has a certificate if this member has a secure address');
     return createSecureServer({
@@ -366,7 +368,6 @@ export class PeerTransport implements Transport {
       diversion: () => this.streams.diversion,
       protocols: [],
       dns,
-      admit,
       onSocket: (socket, _, raw) => this.accept(socket, raw),
       onRefused: (address, { kind, reason }) =>
         this.refusals.report(address, { kind, reason: `rejected connection on peer endpoint: ${reason}` }),

@@ -94,7 +94,6 @@ export class WorkerStreams extends ThreadStreams implements MemberStreams {
       createSecureServer({
         config: peerTls,
         protocols: [],
-        admit: (socket) => this.strangers.admit(socket),
         onSocket: (socket, _, raw) => this.readRequest(socket, raw),
         onRefused() {},
       });
@@ -137,7 +136,8 @@ export class WorkerStreams extends ThreadStreams implements MemberStreams {
   take(message: HandedSocket, stream: Socket): void {
     stream.setNoDelay(true).pause();
     if ('head' in message) stream.unshift(message.head);
-    if ('isSecure' in message) return void this.secure!.server.emit('connection', stream);
+    if ('isSecure' in message)
+      return void (this.strangers.admit(stream) && this.secure!.server.emit('connection', stream));
     const from = 'from' in message ? message.from : this.self;
     this.keep(stream, from);
     const accept = 'id' in message ? this.dialled.get(message.id) : this.served.get(message.name);
