@@ -10,7 +10,15 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { closeInTurns } from '../sockets/crowds.ts';
 import { atDismissal } from '../sockets/dismissal.ts';
-import { DEAD_PEER_MS, HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, LINGER_MS, TICK_MS } from './limits.ts';
+import {
+  DEAD_PEER_MS,
+  HALF_CLOSED_MS,
+  HEAD_BYTES_MAX,
+  HEAD_MS,
+  IDLE_MS,
+  LINGER_MS,
+  TICK_MS,
+} from './limits.ts';
 import { Pipeline } from './pipeline.ts';
 
 // An import would read all exports of the module, and its WebSocket loads Node's fetch: a tenth of the start of a member.
@@ -26,6 +34,8 @@ interface OpenConnection {
   lastAnswer?: ServerResponse;
   /** Since when it discards what arrives; undefined: it does not. */
   lingersSinceMs?: number | undefined;
+  /** Until then its last request goes on, even if the client has ended its direction. */
+  patientUntilMs?: number;
   /** It closes after its answers. */
   isDismissed?: true;
 }
@@ -54,6 +64,8 @@ export class Http1Connections {
       keepAliveTimeout: IDLE_MS,
       maxHeaderSize: HEAD_BYTES_MAX,
     });
+    // With this, Node leaves the end of a connection to the socket's `allowHalfOpen`.
+    Object.assign(this.server, { httpAllowHalfOpen: true });
     this.server.on('connection', (socket: Socket) => this.begin(socket));
     this.server.on('request', (request: IncomingMessage, response: ServerResponse) => {
       undoPauseOfTls(request.socket);
@@ -83,6 +95,7 @@ export class Http1Connections {
   tick(): void {
     const nowMs = this.clock();
     for (const [socket, connection] of this.open) {
+      this.endIfLeft(socket, connection);
       if (connection.lingersSinceMs !== undefined) {
         if (nowMs - connection.lingersSinceMs >= LINGER_MS) socket.destroy();
       } else if (!connection.pipeline.isEmpty) connection.pipeline.restoreTimeout();
@@ -109,6 +122,7 @@ export class Http1Connections {
     socket.destroySoon = () =>
       connection.lastAnswer?.req.complete === false ? this.closeLingering(socket, connection) : closeSoon();
     closeInTurns(socket);
+    socket.allowHalfOpen = false;
     socket.setTimeout(IDLE_MS);
     socket.setKeepAlive(true, DEAD_PEER_MS);
     socket.on('close', () => this.open.delete(socket));
@@ -131,6 +145,11 @@ export class Http1Connections {
     connection.headSinceMs = undefined;
     connection.lingersSinceMs = undefined;
     connection.lastAnswer = response;
+    if (!response.shouldKeepAlive) {
+      connection.patientUntilMs = this.clock() + HALF_CLOSED_MS;
+      socket.allowHalfOpen = true;
+      socket.once('end', () => this.endIfLeft(socket, connection));
+    }
     if (this.stopping || connection.isDismissed) response.setHeader('connection', 'close');
     response.on('close', () => {
       connection.bytesBeforeHead = socket.bytesRead;
@@ -139,6 +158,10 @@ export class Http1Connections {
       if (connection.pipeline.isEmpty && this.stopping) socket.destroySoon();
     });
     connection.pipeline.add(response, serve);
+  }
+
+  private endIfLeft(socket: Socket, { patientUntilMs = 0 }: OpenConnection): void {
+    if (socket.readableEnded && socket.writable && this.clock() >= patientUntilMs) socket.end();
   }
 
   /** A connection that is kept alive goes on after the body. */

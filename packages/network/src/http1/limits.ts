@@ -18,6 +18,12 @@ export const STALL_MS = 60_000;
 /** After an early answer, what the client still sends is read and discarded for this long. Then the connection is closed. */
 export const LINGER_MS = 60_000;
 
+/**
+ * A client that ends its direction has left, and its request is dropped. But scripts and `nc` end it right after their last request.
+ * So a request without keep-alive has at least this long for its answer.
+ */
+export const HALF_CLOSED_MS = 1_000;
+
 /** The longest head of a request. A longer one is answered with 431, as over HTTP/2. */
 export const HEAD_BYTES_MAX = 64 * 1024;
 

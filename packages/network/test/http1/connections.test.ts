@@ -9,7 +9,14 @@ import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { Http1Connections } from '../../src/http1/connections.ts';
-import { HEAD_BYTES_MAX, HEAD_MS, IDLE_MS, LINGER_MS, STALL_MS } from '../../src/http1/limits.ts';
+import {
+  HALF_CLOSED_MS,
+  HEAD_BYTES_MAX,
+  HEAD_MS,
+  IDLE_MS,
+  LINGER_MS,
+  STALL_MS,
+} from '../../src/http1/limits.ts';
 import { inCrowd, TURN_STEPS_MAX } from '../../src/sockets/crowds.ts';
 import { RecordedEvents } from '../recorded-events.ts';
 import { selfSigned } from '../tls/self-signed.ts';
@@ -289,3 +296,22 @@ test('a request waits behind a crowd, and is dropped if its client leaves meanwh
   await new Promise<void>((resolve) => inCrowd(socket, resolve));
   assert.deepEqual(served, []);
 });
+
+for (const [what, request, lateMs, isAnswered] of [
+  ['its last request is answered', 'GET / HTTP/1.0\r\n\r\n', HALF_CLOSED_MS - 1, true],
+  ['its last request is dropped after a while', 'GET / HTTP/1.0\r\n\r\n', HALF_CLOSED_MS, false],
+  ['a request with keep-alive is dropped at once', get('/'), 0, false],
+] as const)
+  test(`if a client ends its direction, ${what}`, LIMIT, async (t) => {
+    const responses: ServerResponse[] = [];
+    const { connections, client, accepted, clock } = await serve(t, (_, response) =>
+      responses.push(response),
+    );
+    const received = textOf(client.end(request));
+    const socket = await accepted;
+    if (!socket.readableEnded) await once(socket, 'end');
+    clock.nowMs += lateMs;
+    connections.tick();
+    if (isAnswered) responses[0]!.end('done');
+    assert.equal((await received).endsWith('done'), isAnswered);
+  });
