@@ -11,7 +11,7 @@ export const TURN_STEPS_MAX = 128;
 /** So many held connections of a port are served in a turn that accepts none. */
 export const TURN_ARRIVALS_MAX = 4;
 /** While more arrive, one held connection is served for so many that are accepted. */
-export const ACCEPTED_A_SERVED = 8;
+export const ACCEPTED_A_SERVED = 32;
 
 type CrowdMember = Partial<Pick<Socket, 'remoteAddress'>>;
 type Step = () => void;
@@ -60,9 +60,9 @@ export function pace(stepsMax: number): (socket: CrowdMember, step: Step) => voi
 /**
  * Node accepts one connection of a port in a turn, in the order of the system's queue. If each were served at once, a newcomer would wait
  * for the whole crowd before it. So connections that come from one address in a row are held, until the system's queue is empty.
- * @returns a function that takes each accepted connection of one port
+ * @returns a function that takes each accepted connection of one port. A refused connection has no `serve`, but shows that more may wait
  */
-export function holdCrowds(): (socket: CrowdMember, serve: Step) => void {
+export function holdCrowds(): (socket: CrowdMember, serve?: Step) => void {
   const held = new WaitingSteps();
   /** Undefined: the port is at rest. */
   let lastSource: string | undefined;
@@ -81,8 +81,8 @@ export function holdCrowds(): (socket: CrowdMember, serve: Step) => void {
     const isInCrowd = source === lastSource || held.bySource.has(source);
     lastSource = source;
     hasAccepted = true;
-    if (isInCrowd) held.add(source, serve);
-    else serve();
+    if (serve !== undefined && isInCrowd) held.add(source, serve);
+    else serve?.();
     if (++acceptedCount % ACCEPTED_A_SERVED === 0) held.take(1)[0]?.();
   };
 }

@@ -89,7 +89,7 @@ export class ListeningPorts {
     };
     const hold = holdsCrowds ? holdCrowds() : undefined;
     return createServer({ noDelay: true, pauseOnConnect: true }, (socket) => {
-      if (admit?.(socket) === false) return;
+      if (admit?.(socket) === false) return hold?.(socket);
       this.waiting.add(socket);
       if (hold === undefined) serve(socket);
       else hold(socket, () => serve(socket));

@@ -87,6 +87,13 @@ test("a crowd's connections are held while more arrive, and those of other addre
   assert.equal(served.length, 2 * ACCEPTED_A_SERVED, 'the port is at rest again');
 });
 
+test('a crowd stays held while the port refuses its further connections', async () => {
+  const hold = holdCrowds();
+  let served = 0;
+  for (let left = 10; left > 0; left--, await nextTurn()) hold({}, left > 5 ? () => served++ : undefined);
+  assert.equal(served, 1);
+});
+
 test('the member closes its connections at once', () => {
   const { sockets, taken } = connections(1_000);
   for (const socket of sockets) socket.destroy();
