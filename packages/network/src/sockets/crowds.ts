@@ -4,14 +4,18 @@
  */
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { SYSTEM_CLOCK } from '../timers/timer-clock.ts';
 import { atTurnEnd } from '../timers/turn-end.ts';
 import { sourceOf } from './connection-budget.ts';
+import { acceptedCount } from './open-port.ts';
 
 export const TURN_STEPS_MAX = 128;
 /** So many held connections of a port are served in a turn that accepts none. */
 export const TURN_ARRIVALS_MAX = 4;
 /** While more arrive, one held connection is served for so many that are accepted. */
 export const ACCEPTED_A_SERVED = 32;
+/** Steps that pause while connections are accepted still get a turn after this time. */
+export const PAUSE_MS_MAX = 100;
 
 type CrowdMember = Partial<Pick<Socket, 'remoteAddress'>>;
 type Step = () => void;
@@ -40,13 +44,20 @@ class WaitingSteps {
   }
 }
 
-/** @returns a function that runs a step now, unless this turn has had its steps */
-export function pace(stepsMax: number): (socket: CrowdMember, step: Step) => void {
+/**
+ * @param pauses asked at the end of a turn while there are steps. True: none runs in the next turn
+ * @returns a function that runs a step now, unless this turn has had its steps
+ */
+export function pace(
+  stepsMax: number,
+  pauses = (): boolean => false,
+): (socket: CrowdMember, step: Step) => void {
   const waiting = new WaitingSteps();
   let steps = 0;
   const renew = (): void => {
-    const due = waiting.take(stepsMax);
-    steps = due.length;
+    const isPaused = pauses();
+    const due = isPaused ? [] : waiting.take(stepsMax);
+    steps = isPaused ? stepsMax : due.length;
     if (steps > 0) atTurnEnd(renew);
     for (const step of due) step();
   };
@@ -54,6 +65,17 @@ export function pace(stepsMax: number): (socket: CrowdMember, step: Step) => voi
     if (steps++ === 0) atTurnEnd(renew);
     if (steps > stepsMax) waiting.add(sourceOfMember(socket), step);
     else step();
+  };
+}
+
+/** For `pace`, if its steps make turns long. They would slow down the accepting of connections. */
+export function whileAccepting(accepted = acceptedCount, nowMs = SYSTEM_CLOCK.nowMs): () => boolean {
+  let [known, ranMs] = [accepted(), nowMs()];
+  return () => {
+    const pauses = known !== accepted() && nowMs() - ranMs < PAUSE_MS_MAX;
+    known = accepted();
+    if (!pauses) ranMs = nowMs();
+    return pauses;
   };
 }
 
@@ -67,7 +89,7 @@ export function holdCrowds(): (socket: CrowdMember, serve?: Step) => void {
   /** Undefined: the port is at rest. */
   let lastSource: string | undefined;
   let hasAccepted = false;
-  let acceptedCount = 0;
+  let count = 0;
   const endTurn = (): void => {
     const due = hasAccepted ? [] : held.take(TURN_ARRIVALS_MAX);
     if (hasAccepted || held.bySource.size > 0) atTurnEnd(endTurn);
@@ -83,7 +105,7 @@ export function holdCrowds(): (socket: CrowdMember, serve?: Step) => void {
     hasAccepted = true;
     if (serve !== undefined && isInCrowd) held.add(source, serve);
     else serve?.();
-    if (++acceptedCount % ACCEPTED_A_SERVED === 0) held.take(1)[0]?.();
+    if (++count % ACCEPTED_A_SERVED === 0) held.take(1)[0]?.();
   };
 }
 

@@ -7,7 +7,7 @@ import { constants } from 'node:crypto';
 import type { Server, Socket } from 'node:net';
 import { createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { type Dns, SYSTEM_DNS } from '../dns/dns.ts';
-import { pace } from '../sockets/crowds.ts';
+import { pace, whileAccepting } from '../sockets/crowds.ts';
 import { CertificateFiles } from './certificate-files.ts';
 import { commonNameOf, isAllowed } from './certificate-names.ts';
 import {
@@ -60,7 +60,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   /** The raw sockets of connections that were not handed over yet. */
   const pending = new Set<Socket>();
   const places = new HandshakePlaces((address) => onRefused(address, TOO_MANY));
-  const inTurn = pace(HELLOS_A_TURN);
+  const inTurn = pace(HELLOS_A_TURN, whileAccepting());
   /** Node does not tell which raw socket a TLS socket uses. Its events run in the async context of the raw socket. */
   const below = new AsyncLocalStorage<{ readonly raw: Socket; readonly freePlace: () => void }>();
   const { server, renewContext } = renewableServer(options, files);

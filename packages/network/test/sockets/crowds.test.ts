@@ -9,9 +9,11 @@ import {
   closeInTurns,
   holdCrowds,
   inCrowd,
+  PAUSE_MS_MAX,
   pace,
   TURN_ARRIVALS_MAX,
   TURN_STEPS_MAX,
+  whileAccepting,
 } from '../../src/sockets/crowds.ts';
 
 function connections(count: number) {
@@ -92,6 +94,21 @@ test('a crowd stays held while the port refuses its further connections', async 
   let served = 0;
   for (let left = 10; left > 0; left--, await nextTurn()) hold({}, left > 5 ? () => served++ : undefined);
   assert.equal(served, 1);
+});
+
+test('long steps pause while connections are accepted, but not for ever', async () => {
+  let [accepted, nowMs, done] = [0, 0, 0];
+  const inTurn = pace(
+    1,
+    whileAccepting(
+      () => accepted,
+      () => nowMs,
+    ),
+  );
+  for (let left = 5; left > 0; left--) inTurn({}, () => done++);
+  for (; nowMs < 2.5 * PAUSE_MS_MAX; nowMs += 10, await nextTurn()) accepted++;
+  assert.equal(done, 1 + 2);
+  while (done < 5) await nextTurn();
 });
 
 test('the member closes its connections at once', () => {
