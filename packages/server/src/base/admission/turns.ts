@@ -2,9 +2,15 @@
  * Gives clients' jobs a budget of time in each turn of the event loop. Consensus has no budget, so it runs in every turn. Jobs
  * beyond the budget wait in their lanes, and take fair turns by the time that they have used.
  */
-import { ActiveClients } from './active-clients.ts';
-import type { LaneJob, Lanes, RequestLane } from './lanes.ts';
-import { ACCEPTING_TURNS_A_MS, SHARED_TURN_MS, TURN_MS } from './limits.ts';
+import type { LaneClient, LaneJob, Lanes, RequestLane } from './lanes.ts';
+import {
+  ACCEPTING_TURNS_A_MS,
+  ACTIVE_MS,
+  BUSY_OPERATIONS_A_SECOND,
+  BUSY_SHARE,
+  SHARED_TURN_MS,
+  TURN_MS,
+} from './limits.ts';
 
 export interface TurnClock {
   nowMs(): number;
@@ -24,6 +30,7 @@ export class Turns {
   busyMs = 0;
   /** The sum of all jobs' waits. */
   waitedMs = 0;
+  readonly clients = new ActiveClients();
   private readonly clock: TurnClock;
   private readonly lanes: Lanes;
   private spentMs = 0;
@@ -32,7 +39,6 @@ export class Turns {
   private jobBeganMs: number | undefined = undefined;
   /** The job that `goesOnNow` has begun. */
   private open: { readonly lane: RequestLane; readonly request: object } | undefined = undefined;
-  readonly clients = new ActiveClients();
   turnEndedMs: number;
   private accepted = 0;
   private acceptingTurns = 0;
@@ -170,4 +176,59 @@ export class Turns {
     if (this.waitingCount > 0) lane.charge(tookMs);
     this.clients.noteJob(lane.client, beganMs);
   }
+}
+
+interface OperationRate {
+  readonly perSecond: number;
+  readonly atMs: number;
+}
+
+/**
+ * Tells whether a thread has several clients, and whether one of them asks for little. Short turns and small write windows protect such a
+ * client, and cost the others throughput. If all clients are about equally busy, they would only slow each other down.
+ */
+class ActiveClients {
+  private lastClient: LaneClient | undefined = undefined;
+  private severalUntilMs = Number.NEGATIVE_INFINITY;
+  private unequalUntilMs = Number.NEGATIVE_INFINITY;
+  private readonly rates = new WeakMap<LaneClient, OperationRate>();
+  private busiest: OperationRate | undefined = undefined;
+
+  areSeveral(nowMs: number): boolean {
+    return nowMs < this.severalUntilMs;
+  }
+
+  /** Whether there are several, and not all of them are busy. */
+  areUnequal(nowMs: number): boolean {
+    return this.areSeveral(nowMs) && nowMs < this.unequalUntilMs;
+  }
+
+  /** A request may have jobs before its user is known. So a job without a user is no second client, if it has the same address. */
+  noteJob(client: LaneClient, nowMs: number): void {
+    const { lastClient = client } = this;
+    if (client !== lastClient && client.owner === lastClient.address) return;
+    if (client.name !== lastClient.name && client.address !== lastClient.owner)
+      this.severalUntilMs = nowMs + ACTIVE_MS;
+    this.lastClient = client;
+    if (this.areSeveral(nowMs) && !this.isBusy(client, nowMs)) this.unequalUntilMs = nowMs + ACTIVE_MS;
+  }
+
+  /** Only ended requests count. So a client does not become busy because its requests pile up. */
+  noteEnd(client: LaneClient | undefined, operations: number, nowMs: number): void {
+    if (client === undefined || !this.areSeveral(nowMs)) return;
+    const perSecond = perSecondOf(this.rates.get(client), nowMs) + operations;
+    const rate = { perSecond, atMs: nowMs };
+    this.rates.set(client, rate);
+    if (perSecond > perSecondOf(this.busiest, nowMs)) this.busiest = rate;
+  }
+
+  private isBusy(client: LaneClient, nowMs: number): boolean {
+    const least = Math.max(BUSY_OPERATIONS_A_SECOND, BUSY_SHARE * perSecondOf(this.busiest, nowMs));
+    return perSecondOf(this.rates.get(client), nowMs) >= least;
+  }
+}
+
+/** The count fades with a time constant of one second. */
+function perSecondOf(rate: OperationRate | undefined, nowMs: number): number {
+  return rate === undefined ? 0 : rate.perSecond * Math.exp((rate.atMs - nowMs) / 1_000);
 }
