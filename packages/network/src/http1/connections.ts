@@ -34,7 +34,7 @@ interface OpenConnection {
   lastAnswer?: ServerResponse;
   /** Since when it discards what arrives; undefined: it does not. */
   lingersSinceMs?: number | undefined;
-  /** Until then its last request goes on, even if the client has ended its direction. */
+  /** A half-close does not drop its last request before this time. */
   patientUntilMs?: number;
   /** It closes after its answers. */
   isDismissed?: true;

@@ -68,7 +68,7 @@ export function pace(
   };
 }
 
-/** For `pace`, if its steps make turns long. They would slow down the accepting of connections. */
+/** Tells `pace` to pause while the thread accepts connections. Node accepts one in a turn, so long steps would slow it down. */
 export function whileAccepting(accepted = acceptedCount, nowMs = SYSTEM_CLOCK.nowMs): () => boolean {
   let [known, ranMs] = [accepted(), nowMs()];
   return () => {
