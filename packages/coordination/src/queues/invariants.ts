@@ -5,10 +5,15 @@ import type { QueuePart } from './queue-part.ts';
 import type { QueueClock, QueueStore } from './queue-store.ts';
 
 /** O(messages). */
-export function assertQueueInvariants({ parts, clock }: QueueStore): void {
+export function assertQueueInvariants({ parts, clock, deadlines, highestQueue }: QueueStore): void {
+  assert(
+    deadlines.nextMs === Math.min(...Array.from(parts.values(), (part) => part.nextTickMs)),
+    'U4: the next tick is due when the first part needs it',
+  );
   const shelves = new Set<number>();
   for (const [queue, part] of parts) {
     assert(part.facts.queue === queue, 'a part is kept under its own queue');
+    assert(queue <= highestQueue, 'RC7: the highest id covers every part');
     assert(part.shelf.id <= clock.lastShelf, 'a shelf has a number that was given out');
     assert(!shelves.has(part.shelf.id), 'no two parts share a shelf');
     shelves.add(part.shelf.id);

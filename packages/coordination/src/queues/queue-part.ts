@@ -118,9 +118,10 @@ export class QueuePart {
     return Math.min(delayed.firstRank + this.sharedDelayMs, inFlight.firstRank, this.gate.nextRoomMs);
   }
 
-  /** When the next message is too old, in queue time. */
-  get nextExpiryMs(): number {
-    return this.births.firstRank + this.facts.settings.retentionMs;
+  /** When a tick has work here, in queue time: a message awaits its time, becomes ready, or is too old. */
+  get nextTickMs(): number {
+    if (this.awaitsTick) return 0;
+    return Math.min(this.nextReadyMs, this.births.firstRank + this.facts.settings.retentionMs);
   }
 
   /** The delay that is not part of `dueMs`, so that a change affects all delayed messages at once (Q16). */

@@ -2,6 +2,7 @@
 
 import { COUNT, fieldsOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend } from '../backend/backend.ts';
+import { DeadlineHeap, type HeapItem, heapItem } from '../leases/deadline-heap.ts';
 import { rowOf } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
 import { AMOUNT_MAX } from './command-ranges.ts';
@@ -57,6 +58,9 @@ export class QueueStore {
   clock: QueueClock = { ...FIRST_CLOCK };
   /** By queue. The order differs between members. */
   readonly parts = new Map<number, QueuePart>();
+  /** The highest id of a queue that this group has or has dropped. 0: none. */
+  highestQueue = 0;
+  readonly deadlines = new PartDeadlines();
   readonly outbox: QueueOutbox;
   readonly stories: Stories;
   readonly invocations: RecentIds;
@@ -97,12 +101,6 @@ export class QueueStore {
     return this.oldShelves.length > 0;
   }
 
-  /** The highest id of a queue that this group has or has dropped. 0: none. */
-  get highestQueue(): number {
-    const [dropped] = this.backend.scan(FACTS_TABLE, { ...rowsOf(SECTION.dropped), reverse: true, limit: 1 });
-    return Math.max(dropped === undefined ? 0 : secondOf(dropped.key), ...this.parts.keys());
-  }
-
   load(): void {
     const { backend } = this;
     const clock = backend.get(FACTS_TABLE, rowKey(SECTION.clock, 0));
@@ -114,6 +112,9 @@ export class QueueStore {
       PART_ROW.decode(value),
     );
     for (const facts of parts) this.parts.set(facts.queue, new QueuePart(this, facts));
+    this.deadlines.reset(this.parts.values());
+    const [dropped] = backend.scan(FACTS_TABLE, { ...rowsOf(SECTION.dropped), reverse: true, limit: 1 });
+    this.highestQueue = Math.max(dropped === undefined ? 0 : secondOf(dropped.key), ...this.parts.keys());
     this.oldShelves = Array.from(backend.scan(FACTS_TABLE, rowsOf(SECTION.garbage)), ({ key }) =>
       secondOf(key),
     );
@@ -147,6 +148,7 @@ export class QueueStore {
     const part = this.parts.get(queue);
     if (part === undefined) return undefined;
     this.changed.add(part);
+    this.deadlines.outdate(part);
     this.touched.add(queue);
     return part;
   }
@@ -191,6 +193,7 @@ export class QueueStore {
     if (part !== undefined) this.closePart(part);
     this.backend.remove(FACTS_TABLE, rowKey(SECTION.parts, queue));
     this.backend.put(FACTS_TABLE, rowKey(SECTION.dropped, queue), NUMBER_ROW.encode(this.clock.stamp));
+    this.highestQueue = Math.max(this.highestQueue, queue);
     if (this.isRevised()) this.forgetDropped(queue - DROPPED_KEPT.queues);
   }
 
@@ -204,9 +207,7 @@ export class QueueStore {
       window.learnTime(time);
       window.passTime(nowMs, MESSAGES_A_TICK_MAX);
     }
-    const busy = [...this.parts.values()].filter(
-      (part) => part.awaitsTick || Math.min(part.nextReadyMs, part.nextExpiryMs) <= nowMs,
-    );
+    const busy = this.deadlines.due(nowMs);
     // Equal shares: a queue with many due messages does not delay the others, and the order of parts does not matter.
     const share = Math.ceil(MESSAGES_A_TICK_MAX / busy.length);
     let count = this.sweep() + this.stories.passTime(time, nowMs, MESSAGES_A_TICK_MAX);
@@ -229,6 +230,7 @@ export class QueueStore {
 
   private openPart(facts: Omit<PartFacts, 'shelf'>): void {
     this.parts.set(facts.queue, new QueuePart(this, { ...facts, shelf: ++this.clock.lastShelf }));
+    this.highestQueue = Math.max(this.highestQueue, facts.queue);
     this.edit(facts.queue);
   }
 
@@ -236,6 +238,7 @@ export class QueueStore {
     const { shelf, counts } = part;
     shelf.store();
     this.changed.delete(part);
+    this.deadlines.remove(part);
     this.parts.delete(part.facts.queue);
     if (counts.delayed + counts.ready + counts.inFlight === 0) return;
     this.oldShelves = [...this.oldShelves, shelf.id].sort((one, other) => one - other);
@@ -270,5 +273,63 @@ export class QueueStore {
       this.oldShelves.shift();
     }
     return messages.length;
+  }
+}
+
+/** Finds the parts that need a tick, without visiting the others. Do not ask while a part is being changed. */
+class PartDeadlines {
+  private readonly heap = new DeadlineHeap<QueuePart>();
+  private readonly items = new WeakMap<QueuePart, HeapItem<QueuePart>>();
+  private readonly hiding = new Set<QueuePart>();
+  /** They may have changed since the heap and `hiding` took note of them. */
+  private outdated = new Set<QueuePart>();
+
+  /** The earliest `nextTickMs`. */
+  get nextMs(): number {
+    this.update();
+    return this.heap.first()?.atMs ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether a part has a `nextReadyMs`. */
+  get isAnyHiding(): boolean {
+    this.update();
+    return this.hiding.size > 0;
+  }
+
+  due(nowMs: number): QueuePart[] {
+    this.update();
+    for (let item = this.heap.first(); item && item.atMs <= nowMs; item = this.heap.first()) {
+      this.heap.remove(item);
+      this.outdate(item.value);
+    }
+    return [...this.outdated];
+  }
+
+  outdate(part: QueuePart): void {
+    this.outdated.add(part);
+  }
+
+  remove(part: QueuePart): void {
+    const item = this.items.get(part);
+    if (item !== undefined) this.heap.remove(item);
+    this.hiding.delete(part);
+    this.outdated.delete(part);
+  }
+
+  reset(parts: Iterable<QueuePart>): void {
+    this.heap.clear();
+    this.hiding.clear();
+    this.outdated = new Set(parts);
+  }
+
+  private update(): void {
+    for (const part of this.outdated) {
+      const item = this.items.get(part) ?? heapItem(part);
+      this.items.set(part, item);
+      this.heap.place(item, part.nextTickMs);
+      if (Number.isFinite(part.nextReadyMs)) this.hiding.add(part);
+      else this.hiding.delete(part);
+    }
+    this.outdated.clear();
   }
 }

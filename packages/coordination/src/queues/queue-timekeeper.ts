@@ -70,20 +70,14 @@ export class QueueTimekeeper implements LeaderWork {
   };
 
   private neededPauseMs(): number {
-    const { parts, windows, stories, clock, hasOldShelves } = this.queues.store;
+    const { deadlines, windows, stories, clock, hasOldShelves } = this.queues.store;
     if (hasOldShelves) return 0;
-    let [readyMs, expiryMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
-    for (const part of parts.values()) {
-      if (part.awaitsTick) return 0;
-      readyMs = Math.min(readyMs, part.nextReadyMs);
-      expiryMs = Math.min(expiryMs, part.nextExpiryMs);
-    }
+    let dueMs = deadlines.nextMs;
     for (const ids of [...windows, stories]) {
       if (ids.awaitsTick) return 0;
-      expiryMs = Math.min(expiryMs, ids.nextExpiryMs);
+      dueMs = Math.min(dueMs, ids.nextExpiryMs);
     }
-    const pauseUntil = (dueMs: number, paceMs: number): number =>
-      Number.isFinite(dueMs) ? Math.min(paceMs, dueMs - clock.nowMs) : Number.POSITIVE_INFINITY;
-    return Math.min(pauseUntil(readyMs, HIDDEN_PACE_MS), pauseUntil(expiryMs, AGEING_PACE_MS));
+    if (!Number.isFinite(dueMs)) return Number.POSITIVE_INFINITY;
+    return Math.min(deadlines.isAnyHiding ? HIDDEN_PACE_MS : AGEING_PACE_MS, dueMs - clock.nowMs);
   }
 }

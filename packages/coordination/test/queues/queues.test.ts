@@ -33,6 +33,24 @@ test('U4 a tick does not count for a command that it had not seen, nor a second 
   assert.equal(queues.ready, 0);
 });
 
+test('a tick looks only at the queues that have changed or are due', (t) => {
+  const queues = new QueueMachine();
+  queues.run({ ...QUEUES, queue: 2, kind: 'configure', settings: SETTINGS });
+  queues.pass(1);
+  const looks = t.mock.getter(queues.store.parts.get(2)!, 'awaitsTick');
+  queues.send({ delayMs: 1_000 });
+  queues.pass(1_000);
+  assert.deepEqual([queues.ready, looks.mock.callCount()], [1, 0]);
+});
+
+test('RC7 the highest id stays known after its queue is dropped', () => {
+  const queues = new QueueMachine();
+  queues.run({ ...QUEUES, queue: 7, kind: 'drop' });
+  assert.equal(queues.store.highestQueue, 7);
+  queues.moveByImage(10_000);
+  assert.equal(queues.store.highestQueue, 7);
+});
+
 for (const isOrdered of [false, true]) {
   const kind = isOrdered ? 'FIFO' : 'standard';
 
