@@ -69,11 +69,18 @@ export const queueDirectoryModule: StateModule<DefineQueue, QueueDefined, QueueD
   open: ({ backend, state }) => new QueueDirectory(backend, state(authModule).rights),
 };
 
+/** A new queue has no `before`, and a deleted queue no `after`. */
+export interface ListingChange {
+  readonly id: number;
+  readonly before: QueueListing | undefined;
+  readonly after: QueueListing | undefined;
+}
+
 export class QueueDirectory implements ModuleState<DefineQueue, QueueDefined> {
   readonly byName = new Map<string, QueueListing>();
   readonly byId = new Map<number, QueueListing>();
   /** Called inside the apply after each change. They may only take note. */
-  readonly listeners = new Set<() => void>();
+  readonly listeners = new Set<(changes: readonly ListingChange[]) => void>();
   facts = NO_FACTS;
   private readonly backend: Backend;
   private readonly rights: Rights;
@@ -86,16 +93,21 @@ export class QueueDirectory implements ModuleState<DefineQueue, QueueDefined> {
   load(): void {
     const facts = this.backend.get(DIRECTORY_TABLE, FACTS_KEY);
     this.facts = facts === undefined ? NO_FACTS : FACTS_ROW.decode(facts);
+    const before = new Map(this.byId);
     this.byName.clear();
     this.byId.clear();
     for (const { value } of this.backend.scan(DIRECTORY_TABLE, rowsOf(LISTINGS)))
       this.index(LISTING_ROW.decode(value));
-    for (const listener of this.listeners) listener();
+    const ids = new Set([...before.keys(), ...this.byId.keys()]);
+    this.tell(Array.from(ids, (id) => ({ id, before: before.get(id), after: this.byId.get(id) })));
   }
 
   apply(entry: EntryInProgress, command: DefineQueue): QueueDefined {
+    const before = this.byName.get(command.name);
     const outcome = this.define(command);
-    for (const listener of this.listeners) listener();
+    const after = this.byName.get(command.name);
+    const id = (after ?? before)?.id;
+    if (id !== undefined) this.tell([{ id, before, after }]);
     return { kind: 'queueDefined', outcome, revision: entry.current };
   }
 
@@ -106,6 +118,10 @@ export class QueueDirectory implements ModuleState<DefineQueue, QueueDefined> {
   /** True stays true, so even a member that lags behind may act on it. */
   wasDeleted(id: number): boolean {
     return id <= this.facts.lastId && !this.byId.has(id);
+  }
+
+  private tell(changes: readonly ListingChange[]): void {
+    for (const listener of this.listeners) listener(changes);
   }
 
   private define(command: DefineQueue): QueueDefined['outcome'] {

@@ -1,10 +1,11 @@
 /** Queues under the member's budgets of time and memory. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { MessageShelf } from '@synod/coordination/queues/message-shelf.ts';
 import { QUEUES_A_STEP } from '../../../src/capabilities/queues/model/limits.ts';
 import { queueMember } from './queue-member.ts';
 
-const { client, host } = await queueMember({ after });
+const { client, host, untilWaiting } = await queueMember({ after });
 const { admission } = host;
 
 test('a client without memory left is throttled, and its receive takes no message', async () => {
@@ -29,5 +30,35 @@ test('a description that takes several steps has every queue once, with its coun
   assert.deepEqual(
     (Queues as { Name: string; Ready: number }[]).map(({ Name, Ready }) => [Name, Ready]),
     names.map((name) => [name, Number(name === names.at(-1))]),
+  );
+});
+
+test('receives whose takes share an entry read their messages in turns', async (t) => {
+  const { QueueUrl } = await client.call('CreateQueue', { QueueName: 'shared' });
+  const Entries = Array.from({ length: 10 }, (_, at) => ({ Id: `e${at}`, MessageBody: 'x' }));
+  const receives = Entries.map(() => client.call('ReceiveMessage', { QueueUrl, WaitTimeSeconds: 20 }));
+  await untilWaiting({ name: 'shared' }, Entries.length);
+  const { content } = MessageShelf.prototype;
+  // The busy time rises at the end of each job.
+  const jobs = new Set<number>();
+  t.mock.method(MessageShelf.prototype, 'content', function (this: MessageShelf, number: number) {
+    jobs.add(admission.figures.busyMs);
+    return content.call(this, number);
+  });
+  await client.call('SendMessageBatch', { QueueUrl, Entries });
+  await Promise.all(receives);
+  assert.equal(jobs.size, Entries.length);
+});
+
+test('a new queue goes to the group with the fewest, also after changes and deletions', async (t) => {
+  const { client } = await queueMember(t, { sqs: { groups: 2 } });
+  for (const QueueName of ['a', 'b', 'c']) await client.call('CreateQueue', { QueueName });
+  await client.call('TagQueue', { QueueUrl: 'a', Tags: { team: 'x' } });
+  await client.call('DeleteQueue', { QueueUrl: 'c' });
+  for (const QueueName of ['d', 'e']) await client.call('CreateQueue', { QueueName });
+  const { Queues } = await client.call('DescribeQueues', {});
+  assert.deepEqual(
+    (Queues as { Groups: number[] }[]).flatMap(({ Groups }) => Groups),
+    [1, 2, 1, 2],
   );
 });

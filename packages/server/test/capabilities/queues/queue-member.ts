@@ -70,7 +70,7 @@ export async function queueMember(ending: Ending, options: ClusterOptions = {}) 
     synod: (line: string, stdin: string | Uint8Array = '') =>
       run([`--endpoints=${endpoint}`, ...line.split(' ')], { stdin }),
     pass: (seconds: number) => Promise.all(services.map((service) => passTime(service, seconds * 1000))),
-    untilWaiting: ({ name }: TestQueue, count: number) =>
+    untilWaiting: ({ name }: Pick<TestQueue, 'name'>, count: number) =>
       until(async () =>
         (await metrics()).includes(`synod_queue_waiting_receives{queue="${name}"} ${count}\n`),
       ),

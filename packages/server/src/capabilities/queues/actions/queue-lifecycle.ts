@@ -39,7 +39,7 @@ export async function createQueue(call: ActionCall): Promise<object> {
   await catchUp(broker.service);
   let queue = broker.named(name);
   while (queue === undefined) {
-    // Choosing a group reads every queue, and one catch-up ends for many calls at once.
+    // One catch-up ends for many calls at once.
     await call.work?.turn();
     demand(call, name, isForSend(call, wanted) ? 'write' : 'readwrite', FOR_SENDERS);
     const definition = newDefinition(call, wanted);
@@ -138,10 +138,7 @@ function newDefinition(call: ActionCall, { name, attributes, tags }: WantedQueue
 }
 
 function emptiestGroup({ broker, settings }: QueueMember): number {
-  const used = new Map<number, number>();
-  for (const { definition } of broker.all())
-    for (const group of definition.groups) used.set(group, (used.get(group) ?? 0) + 1);
-  const counts = Array.from({ length: settings.groups }, (_, at) => used.get(at + 1) ?? 0);
+  const counts = Array.from({ length: settings.groups }, (_, at) => broker.partCounts.get(at + 1) ?? 0);
   return counts.indexOf(Math.min(...counts)) + 1;
 }
 

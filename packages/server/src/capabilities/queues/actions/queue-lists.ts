@@ -19,13 +19,13 @@ export async function getQueueUrl(call: ActionCall): Promise<object> {
 }
 
 export async function listQueues(call: ActionCall): Promise<object> {
-  const { urls, NextToken } = pageOf(call, await visibleQueues(call));
+  const { urls, NextToken } = pageOf(call, await matchingQueues(call));
   return urls.length === 0 ? {} : { QueueUrls: urls, NextToken };
 }
 
 export async function listDeadLetterSourceQueues(call: ActionCall): Promise<object> {
   const { name } = await call.member.broker.current(permittedName(call, 'read or write'));
-  const sources = (await visibleQueues(call)).filter(({ deadLetters }) => deadLetters?.name === name);
+  const sources = (await matchingQueues(call)).filter(({ deadLetters }) => deadLetters?.name === name);
   const { urls, NextToken } = pageOf(call, sources);
   return { queueUrls: urls, NextToken };
 }
@@ -33,7 +33,7 @@ export async function listDeadLetterSourceQueues(call: ActionCall): Promise<obje
 /** Synod's own action: all queues with their counts, in one call. */
 export async function describeQueues(call: ActionCall): Promise<object> {
   const { broker } = call.member;
-  const queues = await visibleQueues(call);
+  const queues = (await matchingQueues(call)).filter(({ name }) => isPermitted(call, name, 'read or write'));
   const described: DescribedQueue[] = [];
   for (let from = 0; from < queues.length; from += QUEUES_A_STEP) {
     const some = queues.slice(from, from + QUEUES_A_STEP);
@@ -66,15 +66,13 @@ function describe(call: ActionCall, queue: DefinedQueue, counts: MessageCounts):
   };
 }
 
-/** By name. */
-async function visibleQueues(call: ActionCall): Promise<DefinedQueue[]> {
+/** By name. The caller checks the rights. */
+async function matchingQueues(call: ActionCall): Promise<DefinedQueue[]> {
   const { broker } = call.member;
   const prefix = call.input.text('QueueNamePrefix') ?? '';
   await catchUp(broker.service);
   await call.work?.turn();
-  return broker
-    .byName()
-    .filter(({ name }) => name.startsWith(prefix) && isPermitted(call, name, 'read or write'));
+  return broker.byName().filter(({ name }) => name.startsWith(prefix));
 }
 
 function pageOf(
@@ -86,8 +84,13 @@ function pageOf(
   if (!token.startsWith(TOKEN_PREFIX))
     throw invalidValue('NextToken', token, 'Must be the NextToken of an earlier answer');
   const after = token.slice(TOKEN_PREFIX.length);
-  const rest = queues.filter(({ name }) => name > after);
-  const page = rest.slice(0, count ?? RESULTS_A_LIST.max);
+  const size = count ?? RESULTS_A_LIST.max;
+  const rest: DefinedQueue[] = [];
+  for (const queue of queues) {
+    if (queue.name > after && isPermitted(call, queue.name, 'read or write')) rest.push(queue);
+    if (rest.length > size) break;
+  }
+  const page = rest.slice(0, size);
   const last = count !== undefined && rest.length > count ? page.at(-1) : undefined;
   return {
     urls: page.map(({ name }) => urlOf(call, name)),

@@ -22,7 +22,7 @@ export async function cancelReceive(call: ActionCall): Promise<undefined> {
 }
 
 async function receive(call: ActionCall, queue: DefinedQueue): Promise<object> {
-  const { input, member, client } = call;
+  const { input, member, client, work } = call;
   const { VisibilityTimeout, ReceiveMessageWaitTimeSeconds } = queue.definition.attributes;
   const view = {
     member,
@@ -40,11 +40,12 @@ async function receive(call: ActionCall, queue: DefinedQueue): Promise<object> {
     mayBeRepeated: call.mayBeRepeated || attemptId !== undefined,
     wantsStories: view.systemNames.includes(STORY_ATTRIBUTE),
     client,
+    work,
     checkRights: () => demand(call, queue.name, 'readwrite'),
   });
   if (messages.length === 0) {
     // Thousands of waits may end at once.
-    await call.work?.turn();
+    await work?.turn();
     return {};
   }
   await admitAnswer(call, queue, messages);

@@ -13,9 +13,11 @@ import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { clockOf } from '../../../host/service-calls.ts';
 import {
+  activeTask,
   type DefinedQueue,
   definedQueue,
   entrancesOf,
+  inletsOf,
   type QueueDefinition,
   type QueueVersion,
   SKIPPING_NAME,
@@ -43,6 +45,10 @@ export class QueueBroker {
   readonly router: GroupRouter;
   readonly receivers: Receivers;
   readonly reaches: BasicHost['reaches'];
+  /** By group: how many queues have a part in it. */
+  readonly partCounts = new Map<number, number>();
+  /** By id: the queues that have a move task or an inlet. */
+  readonly needingUpkeep = new Map<number, DefinedQueue>();
   private readonly host: BrokerHost;
   private readonly routes: LetterRoutes;
   private readonly parsed = new WeakMap<QueueListing, DefinedQueue>();
@@ -54,8 +60,13 @@ export class QueueBroker {
     this.service = host.service;
     this.clock = clockOf(host.service);
     this.directory = directory;
-    directory.listeners.add(() => {
+    for (const listing of directory.byId.values()) this.count(listing, 1);
+    directory.listeners.add((changes) => {
       this.lists = {};
+      for (const { before, after } of changes) {
+        if (before !== undefined) this.count(before, -1);
+        if (after !== undefined) this.count(after, 1);
+      }
     });
     this.reaches = (member) => host.reaches(member);
     this.groups = new GroupCopies(host);
@@ -218,6 +229,15 @@ export class QueueBroker {
       if (copy !== undefined) copies.push(copy);
     }
     return copies;
+  }
+
+  private count(listing: QueueListing, change: 1 | -1): void {
+    const queue = this.parse(listing);
+    const { id, definition } = queue;
+    for (const group of definition.groups)
+      this.partCounts.set(group, (this.partCounts.get(group) ?? 0) + change);
+    if (change < 0) this.needingUpkeep.delete(id);
+    else if (activeTask(definition) || inletsOf(definition).length > 0) this.needingUpkeep.set(id, queue);
   }
 
   private existing(name: string): DefinedQueue {

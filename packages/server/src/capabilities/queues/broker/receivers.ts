@@ -8,6 +8,7 @@ import { IN_FLIGHT_MAX } from '@synod/coordination/queues/limits.ts';
 import type { MessageStory, QueueTake, TakenMessage } from '@synod/coordination/queues/queue-commands.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
+import type { Work } from '../../../base/admission/work.ts';
 import { WaitingClient } from '../../../host/own-calls.ts';
 import type { DefinedQueue } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
@@ -32,6 +33,8 @@ export interface PartReceive extends Pick<QueueTake, 'attempt' | 'count' | 'hidd
 
 export interface ReceiveRequest extends PartReceive {
   readonly client: WaitingClient;
+  /** Undefined in a simulated member, and for another member's client. */
+  readonly work?: Work | undefined;
   /** Throws if the caller has lost its rights while it waited. */
   readonly checkRights: () => void;
 }
@@ -75,8 +78,10 @@ export class Receivers {
       for (const id of group.state.store.stories.gone) for (const wake of this.jobWaits.get(id) ?? []) wake();
     });
     broker.groups.endListeners.push(() => this.wakeAll());
-    broker.directory.listeners.add(() => {
-      for (const [id, line] of this.lines) {
+    broker.directory.listeners.add((changes) => {
+      for (const { id } of changes) {
+        const line = this.lines.get(id);
+        if (line === undefined) continue;
         const parts = broker.withId(id)?.definition.groups.length ?? 0;
         if (parts === line.parts) this.wakeNext(id);
         else wakeLine(line);
@@ -267,7 +272,7 @@ export class Receivers {
   private async commitTake(
     queue: DefinedQueue,
     group: QueueGroup,
-    { attempt, count, hiddenMs, client }: ReceiveRequest,
+    { attempt, count, hiddenMs, client, work }: ReceiveRequest,
   ): Promise<readonly TakenMessage[]> {
     const { clock } = this.broker;
     const deadLetters = queue.deadLetters && (await this.broker.deadLettersOf(queue, group.number));
@@ -284,6 +289,8 @@ export class Receivers {
     let slowAtMs = clock.nowMs() + Math.max(SLOW_TAKE.ms, hiddenMs * SLOW_TAKE.shareOfTimeout);
     while (!client.isGone) {
       const { messages } = await group.run(queue, command);
+      // Many takes share an entry, and each reads up to ten large messages. A client that leaves meanwhile gives them back below.
+      if (messages.length > 0 && work !== undefined) await work.turn().catch(() => {});
       if (messages.length === 0 || (!client.isGone && clock.nowMs() < slowAtMs)) return messages;
       await group.run(queue, { kind: 'giveBack', queue: queue.id, receipts: messages });
       slowAtMs = Number.POSITIVE_INFINITY;

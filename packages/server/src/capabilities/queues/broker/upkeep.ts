@@ -36,10 +36,6 @@ export class QueueUpkeep {
   private readonly running = new Set<string>();
   /** Settings of parts that were found to agree with a version of their queue. A change replaces either object. */
   private readonly agreed = new WeakMap<PartSettings, DefinedQueue>();
-  /** The list whose groups are kept, and those of its queues that need regular work. */
-  private followed:
-    | { readonly all: readonly DefinedQueue[]; readonly busy: readonly DefinedQueue[] }
-    | undefined;
   private isStopped = false;
 
   constructor(broker: QueueBroker, log: Log, letters: LetterHolds) {
@@ -62,7 +58,8 @@ export class QueueUpkeep {
   }
 
   private review(): void {
-    const busy = this.followDirectory().map(({ id }) => id);
+    this.followDirectory();
+    const busy = [...this.broker.needingUpkeep.keys()];
     for (const group of this.broker.groups.served.values()) {
       this.emptyOutbox(group);
       this.emptyInlets(
@@ -73,22 +70,15 @@ export class QueueUpkeep {
     }
   }
 
-  /** @returns the queues that have a move task or an inlet */
-  private followDirectory(): readonly DefinedQueue[] {
+  private followDirectory(): void {
     const { broker } = this;
     for (const number of broker.groups.founded()) broker.groups.keep(number);
-    const all = broker.all();
-    if (this.followed?.all !== all) {
-      for (const { definition } of all) for (const number of definition.groups) broker.groups.keep(number);
-      const busy = all.filter(({ definition }) => activeTask(definition) || inletsOf(definition).length > 0);
-      this.followed = { all, busy };
-    }
-    for (const { id, name, definition } of this.followed.busy)
+    for (const [number, count] of broker.partCounts) if (count > 0) broker.groups.keep(number);
+    for (const { id, name, definition } of broker.needingUpkeep.values())
       if (activeTask(definition) !== undefined)
         this.begin(`move task of ${name}`, () =>
           runMoveTask(broker, id, () => !this.isStopped && broker.groups.served.get(0)?.leads === true),
         );
-    return this.followed.busy;
   }
 
   private emptyOutbox(group: QueueGroup): void {
