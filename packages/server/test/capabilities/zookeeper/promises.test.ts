@@ -6,6 +6,7 @@ import { OPEN_ACL } from '@synod/coordination/tree/znode.ts';
 import { until } from '@synod/network/test/until.ts';
 import { OPCODE } from '../../../src/capabilities/zookeeper/records/opcodes.ts';
 import { REPLIES, REQUESTS } from '../../../src/capabilities/zookeeper/records/records.ts';
+import { WATCHES_A_STEP } from '../../../src/capabilities/zookeeper/requests/set-watches.ts';
 import { askWord, FrameClient } from './frame-client.ts';
 import { servedCluster, zookeeperPort } from './served-cluster.ts';
 
@@ -105,6 +106,19 @@ test('a client that reconnects elsewhere keeps its session, and hears what it mi
   assert.deepEqual([stat.ephemeralOwner, stat.czxid], [sessionId, zxid]);
   await other.ask(OPCODE.create, REQUESTS.create, node('/new'));
   await again.heard.until((line) => line === 'event 1 /new');
+});
+
+test('watches that are set again in steps all count before the next answer', LIMIT, async (t) => {
+  const client = new FrameClient(zookeeperPort((await servedCluster(t)).members[0]));
+  t.after(() => client.socket.destroy());
+  await client.begin();
+  const paths = Array.from({ length: 2 * WATCHES_A_STEP + 1 }, (_, at) => `/${at}`);
+  const watches = { relativeZxid: 0, dataWatches: paths, existWatches: paths, childWatches: [] };
+  client.send(OPCODE.setWatches, REQUESTS.setWatches, watches, -8);
+  const xid = client.send(OPCODE.create, REQUESTS.create, node(paths.at(-1)!));
+  await client.reply(xid);
+  const missed = paths.map((path) => `event 2 ${path}`);
+  assert.deepEqual(client.heard.all, [...missed, 'xid -8', `event 1 ${paths.at(-1)}`, `xid ${xid}`]);
 });
 
 test('pings are answered while no write can be', LIMIT, async (t) => {

@@ -33,7 +33,7 @@ import { isSingleWrite, readOperation, writeOutcome } from './operations.ts';
 import { READS, type Read } from './reads.ts';
 import { RequestOrder } from './request-order.ts';
 import type { Requester } from './requester.ts';
-import { setWatches } from './set-watches.ts';
+import { setWatches, stepsOf } from './set-watches.ts';
 import type { TreeAccess, TreeAnswer, TreeRequests } from './tree-access.ts';
 
 /** Where the answers of a client go. */
@@ -222,14 +222,22 @@ export class RequestHandler {
   }
 
   private setWatches(request: ClientRequest): void {
-    const { watches, requester } = this.options;
+    const { tree, watches, requester, onEnd } = this.options;
     const format = request.opcode === OPCODE.setWatches ? REQUESTS.setWatches : REQUESTS.setWatches2;
-    this.whenItsTurnComes(request, false, (tree) => {
-      // What the client missed is told before the answer.
-      const outcome = valueOrError(() => setWatches(format.read(request.body), { tree, watches, requester }));
-      // Clients ignore an error here, and would wait for events for ever. Without a connection they try another member.
-      if (outcome === false) this.options.onEnd('atOnce');
-      else this.reply(request, tree.zxid, () => (outcome === true ? ERROR.ok : outcome));
+    this.add(request, false, (done, work) => {
+      const steps = valueOrError(() => stepsOf(format.read(request.body)));
+      const next = (): void => tree.read(false, takeStep, (failure) => failure && onEnd('atOnce'));
+      const takeStep = (state: TreeReading): void => {
+        const step = typeof steps === 'number' ? undefined : steps.shift();
+        if (step === undefined) {
+          // The client has been told what it missed.
+          this.reply(request, state.zxid, () => (typeof steps === 'number' ? steps : ERROR.ok));
+          done();
+        } else if (setWatches(step, { tree: state, watches, requester })) work.later(next);
+        // Clients ignore an error here, and would wait for events for ever. Without a connection they try another member.
+        else onEnd('atOnce');
+      };
+      next();
     });
   }
 

@@ -9,6 +9,27 @@ import type { ReadContext } from './reads.ts';
 
 type Request = Omit<SetWatches, 'persistentWatches' | 'persistentRecursiveWatches'> & Partial<SetWatches>;
 
+export const WATCHES_A_STEP = 250;
+const LISTS = [
+  'dataWatches',
+  'existWatches',
+  'childWatches',
+  'persistentWatches',
+  'persistentRecursiveWatches',
+] as const;
+
+/** Smaller requests that together have the same effect. Java's client also splits its watches. */
+export function stepsOf(request: Request): Request[] {
+  const empty = { relativeZxid: request.relativeZxid, dataWatches: [], existWatches: [], childWatches: [] };
+  const steps: Request[] = [];
+  for (const list of LISTS) {
+    const paths = request[list] ?? [];
+    for (let at = 0; at < paths.length; at += WATCHES_A_STEP)
+      steps.push({ ...empty, [list]: paths.slice(at, at + WATCHES_A_STEP) });
+  }
+  return steps;
+}
+
 /** @returns false if the client's share of the memory has no room for all of them */
 export function setWatches(request: Request, { tree, watches, requester }: ReadContext): boolean {
   const { relativeZxid, persistentWatches = [], persistentRecursiveWatches = [] } = request;
