@@ -46,12 +46,20 @@ function valueOrFault(text: string): Record<string, unknown> | string {
 
 function hasTooManyValues(json: string): boolean {
   let values = 0;
-  let isInText = false;
   for (let at = 0; at < json.length && values <= VALUES_MAX; at++) {
     const sign = json[at];
-    if (sign === '\\') at++;
-    else if (sign === '"') isInText = !isInText;
-    else if (!isInText && (sign === ',' || sign === '[' || sign === '{')) values++;
+    if (sign === '"') at = endOfText(json, at);
+    else if (sign === ',' || sign === '[' || sign === '{') values++;
   }
   return values > VALUES_MAX;
+}
+
+/** The next quote behind an even number of backslashes, or else the end. */
+function endOfText(json: string, start: number): number {
+  for (let at = json.indexOf('"', start + 1); at >= 0; at = json.indexOf('"', at + 1)) {
+    let backslashes = 0;
+    while (json[at - 1 - backslashes] === '\\') backslashes++;
+    if (backslashes % 2 === 0) return at;
+  }
+  return json.length;
 }

@@ -26,7 +26,7 @@ export interface OtherFamilies {
 }
 
 /** Rows of the page in one step. */
-const ROWS_A_STEP = 500;
+const ROWS_A_STEP = 250;
 /** Small families share a step until they have this much text. */
 const PIECE_CHARACTERS = 16 * 1024;
 

@@ -2,7 +2,7 @@
 
 import { openFilesLimit } from '@synod/network/sockets/connection-budget.ts';
 import type { Admission } from '../../../base/admission/admission.ts';
-import { WorkRefusal } from '../../../base/admission/work-refusal.ts';
+import { BUSY, WorkRefusal } from '../../../base/admission/work-refusal.ts';
 import { outcomeOfHttp, SIGN_IN } from '../../../base/log/audit-entry.ts';
 import type { HttpHandler } from '../../../host/http/http-routes.ts';
 import { Listeners } from '../../../host/listeners.ts';
@@ -21,6 +21,11 @@ const READING_METHODS = ['GET', 'HEAD', 'OPTIONS', 'PROPFIND'];
 const REPORT_DELAY_MS = 500;
 /** The doors' connections may take this share of the process's file descriptors. Blobs take only a few: see NodeBlobDisk. */
 const DESCRIPTOR_SHARE = 0.25;
+
+const refusalOf = ({ kind, message }: WorkRefusal): DoorRefusal =>
+  new DoorRefusal(kind === 'gone' ? 'incompleteBody' : 'busy', `The request was refused: ${message}.`);
+/** Made once, because a flood gets it thousands of times a second. */
+const SLOW_DOWN = refusalOf(BUSY);
 
 type DoorsHost = DoorHost<DoorCalls> & { readonly admission: Admission };
 
@@ -116,10 +121,9 @@ class ListeningDoors implements OpenDoors {
       // Only a broken connection tells the client that the answer is incomplete.
       response.destroy();
       if (!(error instanceof WorkRefusal)) response.statusCode = 500;
-    } else if (error instanceof WorkRefusal) {
-      const code = error.kind === 'gone' ? 'incompleteBody' : 'busy';
-      door.refuse(exchange, new DoorRefusal(code, `The request was refused: ${error.message}.`));
-    } else door.refuse(exchange, error);
+    } else if (error instanceof WorkRefusal)
+      door.refuse(exchange, error === BUSY ? SLOW_DOWN : refusalOf(error));
+    else door.refuse(exchange, error);
     if (response.statusCode === 500)
       this.host.log.error('a request for files failed', {
         door: door.name,

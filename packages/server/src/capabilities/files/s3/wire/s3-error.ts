@@ -122,11 +122,13 @@ const CODES: Readonly<Record<FileRefusalCode | DoorRefusalCode, S3ErrorCode>> = 
   preconditionFailed: 'PreconditionFailed',
 };
 
-export function s3ErrorOf(error: unknown): S3Error {
+/** Makes no `Error`, because a stack trace costs more than the rest of a refusal. */
+export function s3ErrorOf(error: unknown): Pick<S3Error, 'code' | 'status' | 'message' | 'elements'> {
   if (error instanceof S3Error) return error;
-  if (error instanceof FileRefusal || error instanceof DoorRefusal)
-    return new S3Error(CODES[error.code], error.message);
-  return new S3Error('InternalError', "The request failed. The member's log has the cause.");
+  const isKnown = error instanceof FileRefusal || error instanceof DoorRefusal;
+  const code = isKnown ? CODES[error.code] : 'InternalError';
+  const message = isKnown ? error.message : "The request failed. The member's log has the cause.";
+  return { code, status: STATUSES[code], message, elements: {} };
 }
 
 export function notImplemented(what: string): S3Error {
