@@ -1,5 +1,6 @@
 /** The flooder's process. It takes one order, says when it begins, and reports when its time is over. */
 import { once } from 'node:events';
+import { readdirSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client, type Visitor } from './client.ts';
@@ -67,7 +68,9 @@ function atRate(perSecond: number): void {
   }, 1);
 }
 
-setPriority(Math.min(19, getPriority() + NICENESS));
+// On Linux each thread has its own priority, and V8 compiles and collects in several.
+const priority = Math.min(19, getPriority() + NICENESS);
+for (const thread of readdirSync('/proc/self/task')) setPriority(Number(thread), priority);
 process.send!('begins');
 if (typeof load === 'string') inClosedLoops(floods[load]!);
 else if ('loops' in load) inClosedLoops({ ...load, step: typical.step });
