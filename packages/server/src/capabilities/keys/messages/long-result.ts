@@ -28,10 +28,8 @@ import {
 /** A part ends after the record that reaches this size. Encoding that much takes about a millisecond. */
 const PART_BYTES = 256 * 1024;
 
-/** A range in a transaction, whose first records are encoded already. */
-export interface EncodedRange extends RangeResult {
-  readonly encoded?: readonly Uint8Array[];
-}
+/** A range or a deletion whose first records are encoded already. */
+export type Encoded<Result> = Result & { readonly encoded?: readonly Uint8Array[] };
 
 type LongResult = DeleteRangeResult | TransactionResult;
 
@@ -167,15 +165,17 @@ function* writeOperation(operation: Parts, result: TransactionOperationResult): 
   }
 }
 
-function* writeRange(message: Parts, result: EncodedRange): Generator<undefined, void> {
+function* writeRange(message: Parts, result: Encoded<RangeResult>): Generator<undefined, void> {
   message.cut();
   for (const part of result.encoded ?? []) message.add(part);
   yield* writeRecords(message, RESPONSE_RECORDS, result.records);
   writeRangeBody(message.writer, { ...result, records: [] });
 }
 
-function* writeDeletion(message: Parts, result: DeleteRangeResult): Generator<undefined, void> {
+function* writeDeletion(message: Parts, result: Encoded<DeleteRangeResult>): Generator<undefined, void> {
   message.writer.int64Field(RESPONSE_DELETED, result.deleted);
+  message.cut();
+  for (const part of result.encoded ?? []) message.add(part);
   yield* writeRecords(message, RESPONSE_PREVIOUS, result.previous);
 }
 

@@ -36,7 +36,7 @@ import {
 import { answerLongRange } from './long-range.ts';
 import { answerWith, refusesComputed } from './own-call.ts';
 import { openRangeStream } from './range-stream.ts';
-import { answerWithRanges, withoutLongRanges } from './transaction-ranges.ts';
+import { answerWithRanges, withoutLongPrevious, withoutLongRanges } from './transaction-ranges.ts';
 
 type Handler = (context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work) => void;
 
@@ -97,8 +97,15 @@ function deleteRange(context: EtcdContext, call: UnaryCall, caller: Caller | und
   if (request === undefined || context.refuses(call, false)) return;
   const error = checkDeleteRange(request) ?? context.sizeError(call.message);
   if (error !== undefined) context.fail(call, error);
-  else if (!refusesComputed(context, call, request.key))
-    new CommandAnswer(context, call, work).submit(deleteRangeCommandOf(request), 1, caller);
+  else if (!refusesComputed(context, call, request.key)) {
+    const asked = deleteRangeCommandOf(request);
+    const command = withoutLongPrevious(context, asked);
+    const answer = new CommandAnswer(context, call, work);
+    if (command !== undefined)
+      answer.completeRanges = (result) =>
+        answerWithRanges(context, { call, caller, work }, { asked, command, result });
+    answer.submit(command ?? asked, 1, caller);
+  }
 }
 
 function transaction(context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work): void {
