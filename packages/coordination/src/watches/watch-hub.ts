@@ -131,12 +131,10 @@ export class WatchHub {
     for (const watcher of watching) {
       // An earlier sink may have cancelled this one meanwhile.
       if (watcher.place !== 'synced' || !watcher.wants(event, revision)) continue;
-      if (watcher.stream.isPaused) {
-        this.fallBehind(watcher, revision);
-        continue;
-      }
       if (watcher.previous) withPrevious ??= [addPrevious(this.history, event, revision)];
-      watcher.stream.sink.events(watcher.id, revision, watcher.previous ? withPrevious! : events);
+      const wanted = watcher.previous ? withPrevious! : events;
+      if (watcher.stream.takes(wanted)) watcher.stream.sink.events(watcher.id, revision, wanted);
+      else this.fallBehind(watcher, revision);
     }
   }
 
@@ -147,8 +145,8 @@ export class WatchHub {
       const gathered = watcher.gathered!;
       watcher.gathered = undefined;
       if (watcher.place !== 'synced') continue;
-      if (watcher.stream.isPaused) this.fallBehind(watcher, revision);
-      else watcher.stream.sink.events(watcher.id, revision, gathered);
+      if (watcher.stream.takes(gathered)) watcher.stream.sink.events(watcher.id, revision, gathered);
+      else this.fallBehind(watcher, revision);
     }
   }
 
@@ -229,7 +227,7 @@ export class WatchHub {
     const { gathered, stream } = watcher;
     watcher.gathered = undefined;
     if (watcher.place !== 'behind' || watcher.nextRevision >= end) return;
-    if (gathered !== undefined && stream.isPaused) return;
+    if (gathered !== undefined && !stream.takes(gathered)) return;
     watcher.nextRevision = end;
     if (end > this.revision) this.catchesUp(watcher);
     if (gathered !== undefined) stream.sink.events(watcher.id, this.revision, gathered);
@@ -280,6 +278,7 @@ export class WatchHub {
       large.isIdle = deliveries < this.limits.deliveriesAStepMax;
       if (!large.isIdle) break;
       const { events } = audience!;
+      if (events.length > 0 && !stream.takes(events)) continue;
       deliveries += 1 + events.length;
       streams.add(stream);
       large.leave(watcher);

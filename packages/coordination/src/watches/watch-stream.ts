@@ -3,7 +3,7 @@
  * for.
  */
 import { ALL_AFTER, type KeySpan, type Revision } from '../state/values.ts';
-import type { WatchCreation, WatchSink, WatchSpec } from './watch.ts';
+import type { WatchCreation, WatchEvent, WatchSink, WatchSpec } from './watch.ts';
 import type { HubWatcher } from './watcher.ts';
 
 /** What a stream needs of its hub. */
@@ -116,6 +116,12 @@ export class HubStream {
     this.progressOfAllOwed = false;
     for (const watcher of [...this.watchers.values()]) this.end(watcher);
     this.owner.closed(this);
+  }
+
+  /** For the hub: whether the sink may get these events now. */
+  takes(events: readonly WatchEvent[]): boolean {
+    if (!this.isPaused && this.sink.takes?.(events) === false) this.pause();
+    return !this.isPaused;
   }
 
   /** For the hub and this stream: ends a watcher. */

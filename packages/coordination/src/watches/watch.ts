@@ -24,6 +24,8 @@ export type WatchCreation =
 
 /** Receives the events of a stream. For each watcher, calls are in revision order (C7). There are none inside `create`. */
 export interface WatchSink {
+  /** Asked before `events`. False pauses the stream, and the events come again after `resume`. */
+  takes?(events: readonly WatchEvent[]): boolean;
   /** Whole revisions in ascending order (C10). `revision`: the current one of the keyspace. Do not change the list. */
   events(id: number, revision: Revision, events: readonly WatchEvent[]): void;
   /** The watcher's next revision is compacted, so the watcher has ended. */

@@ -389,6 +389,21 @@ export class GrpcStreamCall extends Call {
     return this.stream.isFull;
   }
 
+  get unsentBytes(): number {
+    return this.stream.queuedBytes;
+  }
+
+  /** Calls back when `unsentBytes` has fallen to 0. Replaces an earlier callback. */
+  whenSent(job: () => void): void {
+    this.stream.onEmpty = job;
+  }
+
+  /** Ends the call and drops its unsent bytes. A status would wait behind them. Clients see INTERNAL. */
+  breakOff(): void {
+    this.stream.reset(ERROR_CODE.internalError);
+    this.onReset();
+  }
+
   /** A message waits at the server. The connection is read more slowly, and the client gets no more window until `resume`. */
   pause(): void {
     this.stream.pause();

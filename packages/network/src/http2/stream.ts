@@ -79,6 +79,8 @@ export class Http2Stream {
   /** The entries of `queue` before this one are sent. */
   private queueHead = 0;
   queuedBytes = 0;
+  /** Called whenever the queue has become empty. */
+  onEmpty: (() => void) | undefined = undefined;
   /** The trailers' block, if it waits behind the queue. */
   private queuedTrailers: Buffer | undefined = undefined;
   private roomDenied = false;
@@ -265,6 +267,7 @@ export class Http2Stream {
       this.roomDenied = false;
       this.handler.onWritable();
     }
+    if (this.queuedBytes === 0) this.onEmpty?.();
   }
 
   private sendEnd(): void {

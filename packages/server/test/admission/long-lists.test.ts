@@ -1,8 +1,12 @@
 /** Lists that take many steps, in each protocol: they are whole, of one moment, and in their protocol's order. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
+import { type TableMessage, tableEncode } from '@synod/client/test/wire/table-codec.ts';
+import { KeyspaceStore } from '@synod/coordination/keyspace/store.ts';
 import { OPEN_ACL } from '@synod/coordination/tree/znode.ts';
+import { connectGrpc } from '@synod/network/grpc/client.ts';
+import { until } from '@synod/network/test/until.ts';
+import type { Admission } from '../../src/base/admission/admission.ts';
 import { OPCODE } from '../../src/capabilities/zookeeper/records/opcodes.ts';
 import { MULTI_HEADER, REPLIES, REQUESTS } from '../../src/capabilities/zookeeper/records/records.ts';
 import { CHILDREN_A_STEP } from '../../src/capabilities/zookeeper/requests/children.ts';
@@ -17,6 +21,7 @@ const KEYS = NAMES.map((name) => `long/${name}`);
 const ALL = { key: Buffer.from('long/'), range_end: Buffer.from('long0') };
 
 let member: TestMember;
+let admission: Admission;
 let consul: ConsulClient;
 const ending: (() => unknown)[] = [];
 
@@ -26,7 +31,10 @@ async function transact(operations: readonly object[]): Promise<void> {
 }
 
 before(async () => {
-  member = (await servedCluster({ after: (job) => void ending.push(job) }, {}, { consul: SETTINGS }))
+  const onHost = (host: { admission: Admission }): void => {
+    admission = host.admission;
+  };
+  member = (await servedCluster({ after: (job) => void ending.push(job) }, {}, { consul: SETTINGS, onHost }))
     .members[0]!;
   consul = clientOf(member);
   await transact(KEYS.map((Key) => ({ KV: { Verb: 'set', Key, Value: 'AAAA'.repeat(50) } })));
@@ -148,4 +156,45 @@ test("ZooKeeper's long list of children comes before the event of a change that 
     outcomes.push(head.err === 0 ? REPLIES.children.read(body).children.length : REPLIES.error.read(body));
   assert.deepEqual(outcomes, [stat.childCount, { err: -101 }, 0, stat.childCount]);
   assert.equal((await readAll(Array(1_000).fill('/d'))).err, -5);
+});
+
+test('a large deletion gives all previous records, and does not read them in the log', async (t) => {
+  const span = { key: Buffer.from('gone/'), range_end: Buffer.from('gone0') };
+  const request = { ...span, prev_kv: true };
+  const alone = () => member.client.call('KV', 'DeleteRange', request);
+  const inTransaction = async () => {
+    const success = [{ request_delete_range: request }, { request_put: { key: Buffer.from('after') } }];
+    const { responses } = await member.client.call('KV', 'Txn', { success });
+    return (responses as TableMessage[])[0]!['response_delete_range'] as TableMessage;
+  };
+  for (const remove of [alone, inTransaction]) {
+    await transact(NAMES.map((name) => ({ KV: { Verb: 'set', Key: `gone/${name}`, Value: btoa(name) } })));
+    const { kvs } = await member.client.call('KV', 'Range', span);
+    const reads = t.mock.method(KeyspaceStore.prototype, 'liveRow');
+    const { prev_kvs, deleted } = await remove();
+    assert.deepEqual([prev_kvs, deleted, reads.mock.callCount()], [kvs, BigInt(COUNT), 0]);
+    reads.mock.restore();
+  }
+});
+
+test('AD14 many watchers all get large values, over gRPC and JSON, and their memory is free afterwards', async (t) => {
+  const port = member.running!.clientPorts[0]!;
+  const grpc = connectGrpc({ host: '127.0.0.1', port });
+  t.after(() => grpc.destroy());
+  const [streams, puts, valueBytes] = [20, 4, 600_000];
+  const heard = new Array<number>(streams + 1).fill(0);
+  for (let at = 0; at < streams; at++)
+    grpc
+      .stream('/etcdserverpb.Watch/Watch', { onMessage: ({ length }) => (heard[at]! += length), onEnd() {} })
+      .send(tableEncode('etcdserverpb.WatchRequest', { create_request: { key: Buffer.from('large') } }));
+  const body = JSON.stringify({ create_request: { key: btoa('large') } });
+  const json = await fetch(`http://127.0.0.1:${port}/v3/watch`, { method: 'POST', body, signal: t.signal });
+  const write = ({ length }: Uint8Array): void => {
+    heard[streams]! += (3 / 4) * length;
+  };
+  json.body!.pipeTo(new WritableStream({ write })).catch(() => {});
+  await until(() => heard.every((bytes) => bytes > 0));
+  for (let put = 0; put < puts; put++) await member.client.put('large', 'x'.repeat(valueBytes));
+  await until(() => heard.every((bytes) => Math.floor(bytes / valueBytes) === puts));
+  await until(() => admission.figures.heldBytes === 0);
 });

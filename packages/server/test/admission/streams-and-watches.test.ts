@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { tableDecode } from '@synod/client/test/wire/table-codec.ts';
-import { WATCHES_ENDED_A_JOB } from '../../src/base/admission/limits.ts';
+import { key, NO_LEASE, revision } from '@synod/coordination';
+import { STALL_MS_MAX, WATCHES_ENDED_A_JOB } from '../../src/base/admission/limits.ts';
 import { MESSAGES_UNREAD_MAX } from '../../src/capabilities/keys/calls/limits.ts';
 import { WATCH, WatchTable } from '../../src/capabilities/zookeeper/watches/watch-table.ts';
 import { open, setUp } from '../capabilities/keys/fake-calls.ts';
@@ -98,4 +99,66 @@ test('AD12 ZooKeeper’s watches have the same share, and end in turns too', () 
   assert.ok(table.count > 0);
   world.turns(3);
   assert.equal(table.count + world.admission.clientBytes, 0);
+});
+
+function watchersOfLargeValue(count: number, memoryBytes?: number) {
+  const world = new SteppedAdmission(memoryBytes);
+  const setup = setUp({ admission: world.admission });
+  const at = revision(2);
+  const record = {
+    key: key('k'),
+    value: new Uint8Array(MIB),
+    createRevision: at,
+    modRevision: at,
+    version: 1,
+    lease: NO_LEASE,
+  };
+  const events = [{ kind: 'put', record }] as const;
+  const watchers = Array.from({ length: count }, () => {
+    const stream = open(setup, 'Watch/Watch');
+    stream.say(create('k'));
+    const { sink, calls } = setup.service.streams.at(-1)!;
+    const offer = (): boolean => {
+      const takes = sink.takes!(events);
+      if (takes) sink.events(0, at, events);
+      return takes;
+    };
+    return { ...stream, offer, isResumed: () => calls.includes('resume') };
+  });
+  return { world, watchers };
+}
+
+test('AD14 a large event goes to a few streams at once, and to the others in later turns', async () => {
+  const { world, watchers } = watchersOfLargeValue(10);
+  const late = watchers.filter(({ offer }) => !offer());
+  assert.equal(late.length, 7);
+  await Promise.resolve();
+  for (const [at, watcher] of late.entries()) {
+    world.turns();
+    assert.equal(late.filter(({ isResumed }) => isResumed()).length, at + 1);
+    assert.ok(watcher.offer());
+  }
+  assert.equal(world.admission.figures.heldBytes, 0);
+});
+
+test('AD14 unread events count as memory, and cost their stream when others wait for it', () => {
+  const { world, watchers } = watchersOfLargeValue(20, 32 * MIB);
+  let broken = 0;
+  const served = watchers.filter(({ call, listener, offer }) => {
+    const breakOff = (): void => {
+      broken++;
+      listener.onCancel();
+    };
+    Object.assign(call, { unsentBytes: MIB, breakOff });
+    world.turns();
+    return offer();
+  });
+  assert.equal(served.length, 5, 'half of the budget, and one holding beyond it');
+  const request = world.admission.begin({ name: 'put' }, undefined);
+  assert.ok(request.hold(MIB), 'the same client can still write');
+  request.end();
+  world.pass(STALL_MS_MAX + 500);
+  assert.ok(broken > 0);
+  for (const { listener } of watchers) listener.onCancel();
+  assert.equal(world.admission.figures.heldBytes, 0);
 });

@@ -46,6 +46,7 @@ const step = fc.oneof(
     }),
   },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('pause' as const), stream }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant('decline' as const), stream }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('cancel' as const), stream, id: fc.nat(6) }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('compact' as const), back: fc.nat(6) }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('progress' as const), stream, id: fc.nat(6) }) },
@@ -88,6 +89,9 @@ function run(world: WatchWorld, each: Step): void {
       return;
     case 'pause':
       world.streams[each.stream]!.stream.pause();
+      return;
+    case 'decline':
+      world.streams[each.stream]!.declines = true;
       return;
     case 'cancel':
       world.streams[each.stream]!.cancel(each.id);

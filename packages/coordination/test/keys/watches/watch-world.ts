@@ -58,6 +58,7 @@ export class StreamUnderTest implements WatchSink {
   private isCreating = false;
   progressOfAllCount = 0;
   progressCount = 0;
+  declines = false;
   compactedCount = 0;
 
   constructor(world: WatchWorld, room: number) {
@@ -91,11 +92,17 @@ export class StreamUnderTest implements WatchSink {
 
   drain(room: number): void {
     this.room = room;
+    this.declines = false;
     this.stream.resume();
+  }
+
+  takes(): boolean {
+    return !this.declines;
   }
 
   events(id: number, at: Revision, events: readonly WatchEvent[]): void {
     const client = this.clientOf(id);
+    assert.ok(!this.declines, 'events that were declined');
     assert.ok(events.length > 0, 'an empty batch');
     const { history } = this.world;
     const last = events.at(-1)!.record.modRevision;

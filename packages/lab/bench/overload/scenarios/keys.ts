@@ -1,5 +1,6 @@
 /** A million keys, through etcd's API. */
 import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { RPC } from '@synod/client/rpc.ts';
 import type { Client } from '../client.ts';
 import {
@@ -8,6 +9,7 @@ import {
   LOCK_SECONDS,
   type Scenario,
   SMALL_VALUE,
+  type Step,
   scaled,
   times,
 } from './scenario.ts';
@@ -25,6 +27,10 @@ const putMany = (client: Client, keys: readonly string[]) =>
   client.etcd(RPC.transaction, {
     success: keys.map((key) => ({ request_put: { key, value: SMALL_VALUE } })),
   });
+const watchLarge: Step = (client, _, loop) =>
+  loop === 0
+    ? client.etcd(RPC.put, { key: 'watched', value: MIB_VALUE }).then(() => sleep(500))
+    : client.etcd(RPC.watch, { create_request: { key: 'watched' } });
 
 export function keys(scale: number): Scenario {
   const count = scaled(1_000_000, scale, 1_000);
@@ -95,6 +101,8 @@ export function keys(scale: number): Scenario {
         loops: 100,
         step: (client, _, loop) => client.etcd(RPC.put, { key: `large/${loop}`, value: MIB_VALUE }),
       },
+      watchers: { loops: 1_000, step: watchLarge },
+      'stalled-watchers': { loops: 1_000, connections: 20, stalls: true, step: watchLarge },
       'delete-all': { loops: 1, step: (client) => client.etcd(RPC.deleteRange, nearlyAll(0)) },
     },
   };

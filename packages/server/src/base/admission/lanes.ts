@@ -17,6 +17,8 @@ export interface RequestKind {
   readonly name: string;
   /** Renewals, health checks and an operator's commands. They get half of the time, however many others wait. */
   readonly isUrgent?: boolean;
+  /** Its memory counts apart, so that it leaves room for the other requests of its owner. */
+  readonly hasOwnShare?: boolean;
 }
 
 export interface RequestOrigin {

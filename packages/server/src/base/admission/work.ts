@@ -155,11 +155,8 @@ export class Work {
   /** Counts memory until the request is over. @returns false if it must take no more before `whenRoom` calls back */
   hold(bytes: number): boolean {
     if (this.isOver) return true;
-    const { budget, lanes } = this.parts;
-    this.holding ??= {
-      owner: this.knownLane?.client.owner ?? lanes.sourceOf(this.requester.address),
-      bytes: 0,
-    };
+    const { budget } = this.parts;
+    this.holding ??= { owner: this.owner, bytes: 0 };
     budget.grow(this.holding, bytes);
     return this.holding.bytes <= SMALL_BYTES || budget.hasRoom(this.holding);
   }
@@ -277,6 +274,12 @@ export class Work {
     if (this.windowed !== undefined) this.parts.windows.leave(this.windowed);
     this.stopReading();
     if (this.interrupts !== undefined) for (const interrupt of this.interrupts) interrupt(CLIENT_GONE);
+  }
+
+  private get owner(): string {
+    const { kind, address } = this.requester;
+    if (kind.hasOwnShare === true) return `${kind.name} ${this.lane.client.owner}`;
+    return this.knownLane?.client.owner ?? this.parts.lanes.sourceOf(address);
   }
 
   private get lane(): RequestLane {

@@ -64,6 +64,12 @@ export interface StreamCall extends OpenCall {
   resume?(): void;
   /** True from a `send` that returned false until `onDrain`. */
   readonly isFull?: boolean;
+  /** What the member keeps until the client reads. */
+  readonly unsentBytes?: number;
+  /** Calls back when those bytes have left. Keeps only one callback. */
+  whenSent?(job: () => void): void;
+  /** Drops those bytes, and ends the call as if its connection had broken. */
+  breakOff?(): void;
 }
 
 /** What the client does on a stream. Nothing is called after `finish`, `fail` or `onCancel`. */

@@ -146,6 +146,7 @@ export class GatewayStreamCall extends GatewayCall implements StreamCall {
   private listener: StreamListener | undefined;
   /** A message that is being sent in parts, and how many of its bytes are missing. */
   private begun: { readonly json: JsonInParts; bytesLeft: number } | undefined;
+  private awaitsSending = false;
 
   open(method: Extract<RpcMethod, { kind: 'stream' }>): void {
     this.exchange.response.on('drain', () => {
@@ -199,6 +200,23 @@ export class GatewayStreamCall extends GatewayCall implements StreamCall {
 
   get isFull(): boolean {
     return this.exchange.response.writableNeedDrain;
+  }
+
+  get unsentBytes(): number {
+    return this.exchange.response.writableLength;
+  }
+
+  whenSent(job: () => void): void {
+    if (this.isOver || this.awaitsSending) return;
+    this.awaitsSending = true;
+    this.exchange.response.write('', (error) => {
+      this.awaitsSending = false;
+      if (!error) job();
+    });
+  }
+
+  breakOff(): void {
+    this.exchange.response.destroy();
   }
 
   pause(): void {

@@ -10,9 +10,10 @@ import type { WatchStream } from '@synod/coordination/service/service-api.ts';
 import type { StatusCode } from '@synod/network/grpc/status.ts';
 import { failUnknown } from '../calls/error-table.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
-import type { Identity } from '../calls/identity.ts';
+import { type Identity, userOf } from '../calls/identity.ts';
 import type { StreamCall, StreamListener } from '../calls/rpc.ts';
 import { LEADER_RECORD, writeKeyValue } from '../messages/key-value.ts';
+import { EventPace } from './event-pace.ts';
 import type { LeaderBoundStream, LeaderRequirement } from './leader-requirement.ts';
 
 export function openObserve(
@@ -32,6 +33,7 @@ class Observation implements StreamListener, LeaderBoundStream, WatchSink {
   private readonly context: EtcdContext;
   private readonly service: CallerService;
   private readonly leaders: LeaderRequirement;
+  private readonly pace: EventPace;
   private readonly hubStream: WatchStream;
   /** Of the election; undefined until the request arrived. */
   private name: string | undefined;
@@ -46,6 +48,12 @@ class Observation implements StreamListener, LeaderBoundStream, WatchSink {
     this.leaders = leaders;
     this.call = call;
     this.service = context.serviceFor(identity);
+    this.pace = new EventPace(
+      context.admission,
+      call,
+      userOf(identity.caller()),
+      () => call.isFull || this.onDrain(),
+    );
     this.hubStream = this.service.openWatchStream(this);
   }
 
@@ -98,6 +106,10 @@ class Observation implements StreamListener, LeaderBoundStream, WatchSink {
     this.isRevoked = creation.isRevoked;
   }
 
+  takes(events: readonly WatchEvent[]): boolean {
+    return this.pace.takes(events);
+  }
+
   events(id: number, _revision: Revision, events: readonly WatchEvent[]): void {
     for (const { kind, record } of events) {
       const { watch } = this;
@@ -127,6 +139,8 @@ class Observation implements StreamListener, LeaderBoundStream, WatchSink {
   private readAgain(id: number): void {
     this.hubStream.cancel(id);
     this.watch = undefined;
+    // No response may follow for long, so the memory for one is given back.
+    this.pace.sent();
     // Events arrive in the middle of an apply.
     this.service.defer(() => this.readLeader());
   }
@@ -136,6 +150,7 @@ class Observation implements StreamListener, LeaderBoundStream, WatchSink {
     this.context.writeHeader(revision);
     writeKeyValue(writer, LEADER_RECORD, record);
     if (!this.call.send(writer.finish())) this.hubStream.pause();
+    this.pace.sent();
   }
 
   onDrain(): void {
@@ -162,6 +177,7 @@ class Observation implements StreamListener, LeaderBoundStream, WatchSink {
   finish(): void {
     if (this.isOver) return;
     this.isOver = true;
+    this.pace.stop();
     this.leaders.closed(this);
     this.hubStream.close();
   }

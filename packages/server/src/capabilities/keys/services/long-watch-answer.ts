@@ -24,6 +24,8 @@ export interface LongWatchAnswerParts {
   readonly events: readonly WatchEvent[];
   /** Messages with several events stay below this size; undefined: all events go in one message. */
   readonly fragmentBytesMax: number | undefined;
+  /** Called after each piece. */
+  readonly wrote: () => void;
   /** Called once, unless `stop` was called. `hasRoom` is false if the client has yet to read what was sent last. */
   readonly done: (hasRoom: boolean) => void;
 }
@@ -63,8 +65,9 @@ export class LongWatchAnswer {
   }
 
   private piece(): void {
-    const { events, done } = this.parts;
+    const { events, wrote, done } = this.parts;
     const hasRoom = this.isBegun ? this.write() : this.measure();
+    wrote();
     if (this.isBegun && this.position === this.to) {
       if (this.to === events.length) {
         this.isOver = true;

@@ -35,6 +35,7 @@ import {
   type WatchAnswer,
   writeWatchAnswer,
 } from '../messages/watch.ts';
+import { EventPace } from './event-pace.ts';
 import type { LeaderBoundStream, LeaderRequirement } from './leader-requirement.ts';
 import { ANSWER_HEAD_BYTES, LongWatchAnswer } from './long-watch-answer.ts';
 import { WatchBatches } from './watch-batches.ts';
@@ -148,6 +149,7 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
   private readonly memory: StandingMemory;
   private readonly hubStream: WatchStream;
   private readonly watches = new Map<number, OpenWatch>();
+  private readonly pace: EventPace;
   private readonly batches: WatchBatches;
   /** Nothing may be sent any more. Monotonic. */
   private isOver = false;
@@ -170,7 +172,9 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
     work: Work,
   ) {
     this.work = work;
-    this.memory = context.admission.standing(call.peerAddress, userOf(identity.caller()));
+    const user = userOf(identity.caller());
+    this.memory = context.admission.standing(call.peerAddress, user);
+    this.pace = new EventPace(context.admission, call, user, () => this.hasRoom && this.hubStream.resume());
     this.identity = identity;
     this.context = context;
     this.leaders = leaders;
@@ -279,6 +283,10 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
     this.context.observer.watchProgressTold(performance.now() - startedMs);
   }
 
+  takes(events: readonly WatchEvent[]): boolean {
+    return this.pace.takes(events);
+  }
+
   events(id: number, revision: Revision, events: readonly WatchEvent[]): void {
     const watch = this.watches.get(id);
     if (watch === undefined) return;
@@ -358,6 +366,7 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
       revision,
       events,
       fragmentBytesMax,
+      wrote: () => this.pace.sent(true),
       done,
     });
     this.hasRoom = false;
@@ -370,6 +379,7 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
     for (const bytes of this.waiting) hasRoom = this.call.send(bytes);
     this.waiting = [];
     this.waitingBytes = 0;
+    this.pace.sent();
     if (hasRoom) this.onDrain();
   }
 
@@ -395,7 +405,9 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
       this.waitBehind(bytes);
       return;
     }
-    if (this.call.send(bytes)) return;
+    const hasRoom = this.call.send(bytes);
+    this.pace.sent();
+    if (hasRoom) return;
     this.hasRoom = false;
     this.hubStream.pause();
   }
@@ -438,6 +450,7 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
   finish(): void {
     if (this.isOver) return;
     this.isOver = true;
+    this.pace.stop();
     this.batches.drop();
     this.long?.stop();
     this.waiting = [];
