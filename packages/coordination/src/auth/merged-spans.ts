@@ -5,6 +5,7 @@
  * A single key k is stored as the span from k to k with a zero byte appended, which is the next possible key. So the
  * code below needs no case for single keys.
  */
+import type { ReadonlySortedKeys } from '../order/sorted-keys.ts';
 import { ALL_AFTER, type Key, type KeySpan, key } from '../state/values.ts';
 
 interface Stretch {
@@ -50,6 +51,16 @@ export class MergedSpans {
   has(key: Key): boolean {
     const stretch = this.lastAtOrBefore(key);
     return stretch !== undefined && (stretch.to === undefined || key < stretch.to);
+  }
+
+  /** Looks at one key for each stretch, however many keys there are. */
+  hasAll(keys: ReadonlySortedKeys): boolean {
+    for (let key = keys.firstFrom(''); key !== undefined; ) {
+      if (!this.has(key)) return false;
+      const { to } = this.lastAtOrBefore(key)!;
+      key = to === undefined ? undefined : keys.firstFrom(to);
+    }
+    return true;
   }
 
   private lastAtOrBefore(key: string): Stretch | undefined {

@@ -2,6 +2,7 @@
  * Decides what a caller may do: for commands on every member, for reads on the member that answers them
  * (docs/internals/spec/auth.md). Only called while auth is enabled.
  */
+import type { ReadonlySortedKeys } from '../order/sorted-keys.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import type { Key, KeySpan } from '../state/values.ts';
 import type { Role, User } from './accounts.ts';
@@ -70,17 +71,18 @@ export class Rights {
     return reach === undefined ? [span] : [];
   }
 
-  /** As `refusalOfSpan`, for single keys. For a caller with root rights the keys are not read. */
-  refusalOfKeys(caller: Caller | undefined, keys: Iterable<Key>, access: Access): Refusal | undefined {
-    if (this.refusalOfRoot(caller) === undefined) return undefined;
-    // Without keys even a caller without rights is permitted, so `reach` is looked at inside the loop.
+  /** As `refusalOfSpan`, for single keys. Without keys, even a caller without rights is permitted. */
+  refusalOfKeys(
+    caller: Caller | undefined,
+    keys: readonly Key[] | ReadonlySortedKeys,
+    access: Access,
+  ): Refusal | undefined {
+    const isSorted = 'firstFrom' in keys;
+    if ((isSorted ? keys.size : keys.length) === 0 || this.refusalOfRoot(caller) === undefined)
+      return undefined;
     const reach = this.reachOf(caller, access);
-    if (reach === undefined) return undefined;
-    for (const key of keys) {
-      if (!(reach instanceof MergedSpans)) return reach;
-      if (!reach.has(key)) return DENIED;
-    }
-    return undefined;
+    if (!(reach instanceof MergedSpans)) return reach;
+    return (isSorted ? reach.hasAll(keys) : keys.every((key) => reach.has(key))) ? undefined : DENIED;
   }
 
   /** For what needs a user with permissions for all these services, nodes and so on. */

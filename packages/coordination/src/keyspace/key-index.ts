@@ -4,7 +4,7 @@
  *
  * A cache by hash finds most single keys without a search. Keys with one hash displace each other, so they only cost the search.
  *
- * `deleteAll` only marks blocks. The entries of a marked block get their tombstones before the next one of them is read.
+ * `deleteAll` and `deleteEach` only mark blocks. The entries of a marked block get their tombstones before the next one of them is read.
  */
 import { assert } from '@synod/consensus';
 import { ALL_AFTER, type Key, type KeySpan } from '../state/values.ts';
@@ -28,6 +28,8 @@ class Block {
 interface BlockDeletion extends BlockPart {
   readonly revision: number;
   readonly firstSub: number;
+  /** Undefined: all keys of the part. */
+  readonly keys?: readonly Key[];
 }
 
 /** A span that is not a single key. */
@@ -106,16 +108,29 @@ export class KeyIndex {
     const runs: DeletedRun[] = [];
     let sub = firstSub;
     for (const part of this.partsOf(from, to)) {
-      const { block, at } = part;
+      const { at } = part;
       const count = this.liveIn(part);
       if (count === 0) continue;
-      this.settle(block);
-      block.deletion = { ...part, revision, firstSub: sub };
-      block.live -= count;
-      this.liveCount -= count;
-      this.markedCount++;
+      this.mark({ ...part, revision, firstSub: sub }, count);
       sub += count;
       runs.push({ from: part.from === 0 && at > 0 ? this.bounds[at - 1]! : from, count });
+    }
+    return runs;
+  }
+
+  /** As `deleteAll`, for existing keys in byte order. */
+  deleteEach(sorted: readonly Key[], revision: number, firstSub: number): DeletedRun[] {
+    const runs: DeletedRun[] = [];
+    for (let start = 0, end = 0; start < sorted.length; start = end) {
+      const { block: at, position } = this.placeOf(sorted[start]!);
+      const [block, bound] = [this.blocks[at]!, this.bounds[at]];
+      while (end < sorted.length && (bound === undefined || sorted[end]! < bound)) end++;
+      const keys = sorted.slice(start, end);
+      this.mark(
+        { block, from: position, to: block.size, revision, firstSub: firstSub + start, keys },
+        keys.length,
+      );
+      runs.push({ from: keys[0]!, count: keys.length });
     }
     return runs;
   }
@@ -187,15 +202,25 @@ export class KeyIndex {
     return count;
   }
 
+  private mark(deletion: BlockDeletion, count: number): void {
+    const { block } = deletion;
+    this.settle(block);
+    block.deletion = deletion;
+    block.live -= count;
+    this.liveCount -= count;
+    this.markedCount++;
+  }
+
   /** Gives the deleted keys of a marked block their tombstones. */
   private settle(block: Block): void {
     if (block.deletion === undefined) return;
-    const { from, to, revision, firstSub } = block.deletion;
+    const { from, to, revision, firstSub, keys } = block.deletion;
     block.deletion = undefined;
     this.markedCount--;
     for (let position = from, sub = firstSub; position < to; position++) {
       const entry = this.entryAt(block.addresses[position]!);
-      if (!entry.isAlive) continue;
+      if (sub - firstSub === keys?.length) return;
+      if (!entry.isAlive || (keys !== undefined && entry.key !== keys[sub - firstSub])) continue;
       this.keepLastChange(entry);
       entry.setLastChange(revision, sub++, 0, 0);
     }

@@ -4,6 +4,7 @@
  */
 import { unreachable } from '@synod/consensus';
 import type { Rights } from '../auth/rights.ts';
+import type { ReadonlySortedKeys } from '../order/sorted-keys.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { type Key, type KeySpan, type LeaseId, NO_LEASE } from '../state/values.ts';
 import type {
@@ -15,8 +16,7 @@ import type {
 } from './keyspace-commands.ts';
 
 export interface LeaseKeys {
-  /** The keys that are attached to a lease, in any order. */
-  attached(id: LeaseId): Iterable<Key>;
+  attached(id: LeaseId): ReadonlySortedKeys;
 }
 
 export class KeyspaceRights {

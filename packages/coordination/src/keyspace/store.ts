@@ -1,6 +1,6 @@
 /**
  * The keyspace's data: rows in the backend, the index over them, the current revision and the compacted one. Every
- * change goes through `put`, `remove` and `removeAll`, which keep rows, index and leases consistent. Knows no commands.
+ * change goes through `put` and the `remove` methods, which keep rows, index and leases consistent. Knows no commands.
  */
 
 import { assert } from '@synod/consensus';
@@ -167,6 +167,16 @@ export class KeyspaceStore {
     for (const key of this.sessionOfKey.keys()) {
       if (isWithin(range, key)) this.noteHolder(key, NO_SESSION);
       yield;
+    }
+  }
+
+  /** As `remove` for existing keys in byte order. The rows follow later. */
+  removeEach(keys: readonly Key[], revision: Revision, firstSub: number): void {
+    this.tombstones.add(revision, firstSub, this.index.deleteEach(keys, revision, firstSub));
+    this.indexRevision = revision;
+    for (const key of keys) {
+      this.attach(key, NO_LEASE);
+      this.noteHolder(key, NO_SESSION);
     }
   }
 

@@ -15,6 +15,7 @@ import {
   NO_LEASE,
   NO_SESSION,
   type Revision,
+  key as toKey,
   revision as toRevision,
 } from '../state/values.ts';
 import type { KeyEntry } from './key-entry.ts';
@@ -40,7 +41,7 @@ export class KeyspaceWrite implements EntryInProgress {
   readonly meter: ApplyMeter;
   /** All changes except those in `deletedRanges`. */
   readonly events: KeyEvent[] = [];
-  /** Large deletions. Only the history has their events. */
+  /** Spans around large deletions. Only the history has their events. */
   deletedRanges: WideSpan[] | undefined = undefined;
   private changeCount = 0;
   private hasSkipped = false;
@@ -163,7 +164,21 @@ export class KeyspaceWrite implements EntryInProgress {
     return count;
   }
 
-  /** Deletes the keys of a lease that ended. Ignores keys that do not exist. */
+  *deleteLeased(keys: readonly Key[]): Generator<void, void> {
+    const { store, meter } = this;
+    if (keys.length <= meter.limits.keysATurn || !store.defersRows) return yield* this.deleteKeys(keys);
+    this.deletedRanges = [...(this.deletedRanges ?? []), { from: keys[0]!, to: toKey(`${keys.at(-1)}\0`) }];
+    store.tally.deletions += keys.length;
+    const keysAStep = meter.limits.keysATurn / ATTACHED_KEY_SHARE;
+    for (let at = 0; at < keys.length; at += keysAStep) {
+      const some = keys.slice(at, at + keysAStep);
+      store.removeEach(some, this.next, this.changeCount);
+      this.changeCount += some.length;
+      if (meter.spend(ATTACHED_KEY_SHARE * some.length)) yield;
+    }
+  }
+
+  /** Ignores keys that do not exist. */
   *deleteKeys(keys: readonly Key[]): Generator<void, void> {
     for (const key of keys) {
       const entry = this.store.index.get(key);

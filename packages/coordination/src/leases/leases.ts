@@ -8,12 +8,11 @@ import { assert, unreachable } from '@synod/consensus';
 import type { Rights } from '../auth/rights.ts';
 import { type Backend, TABLE } from '../backend/backend.ts';
 import { LEASE_TTL_SECONDS_MAX } from '../limits.ts';
-import { sortedInSteps } from '../order/sorted-runs.ts';
+import { NO_KEYS, type ReadonlySortedKeys, SortedKeys } from '../order/sorted-keys.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import type { LeaseChange } from '../state/state-changes.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
-import { TextSet } from '../state/text-map.ts';
-import { byBytes, type Key, type LeaseId, NO_LEASE } from '../state/values.ts';
+import { type Key, type LeaseId, NO_LEASE } from '../state/values.ts';
 import type { LeaseCommand, LeaseFacts, LeaseFailure, LeaseResult } from './lease-commands.ts';
 import {
   COUNTERS_ROW_KEY,
@@ -35,11 +34,11 @@ interface Lease {
   remainingSeconds: number;
   readonly grantNumber: number;
   /** The keys that are deleted with the lease. Not stored, because every key's record names its lease. */
-  keys: TextSet<Key> | undefined;
+  keys: SortedKeys | undefined;
 }
 
 export type LeaseRevocation =
-  /** The lease ended. The caller deletes these keys, which are in arbitrary order, in the same revision (C20). */
+  /** The lease ended. The caller deletes these keys, which are in byte order, in the same revision (C20). */
   { readonly kind: 'revoked'; readonly keys: readonly Key[] } | LeaseRefusal;
 
 export interface LeaseRefusal {
@@ -50,7 +49,7 @@ export interface LeaseRefusal {
 /** Another module whose things end with a lease. */
 export interface LeaseDependents {
   /** The keys that change when the lease ends, besides those attached to it. */
-  keysOf(id: LeaseId): Iterable<Key>;
+  keysOf(id: LeaseId): ReadonlySortedKeys;
   /** Called in the entry that ended the lease, for every lease. */
   leaseEnded(entry: EntryInProgress, id: LeaseId): Generator<void, void>;
 }
@@ -161,7 +160,7 @@ export class Leases implements ModuleState<LeaseCommand, LeaseResult> {
         : this.revoke(command.id);
     if (revocation.kind === 'refused')
       return { kind: 'failure', reason: revocation.reason, revision: entry.current };
-    yield* entry.deleteKeys(yield* sortedInSteps(revocation.keys, byBytes));
+    yield* entry.deleteLeased(revocation.keys);
     for (const dependents of this.dependents) yield* dependents.leaseEnded(entry, command.id);
     return { kind: 'leaseRevoked', revision: entry.current };
   }
@@ -244,7 +243,7 @@ export class Leases implements ModuleState<LeaseCommand, LeaseResult> {
   attach(id: LeaseId, key: Key): void {
     const lease = this.leases.get(id);
     assert(lease !== undefined, `the lease ${id} exists when a key is attached to it`);
-    lease.keys ??= new TextSet();
+    lease.keys ??= new SortedKeys();
     lease.keys.add(key);
   }
 
@@ -253,14 +252,13 @@ export class Leases implements ModuleState<LeaseCommand, LeaseResult> {
     this.leases.get(id)?.keys?.delete(key);
   }
 
-  /** The keys of a lease in arbitrary order. */
-  attached(id: LeaseId): Iterable<Key> {
-    return this.leases.get(id)?.keys ?? [];
+  attached(id: LeaseId): ReadonlySortedKeys {
+    return this.leases.get(id)?.keys ?? NO_KEYS;
   }
 
   /** A copy of `attached`. */
   keysOf(id: LeaseId): Key[] {
-    return [...this.attached(id)];
+    return this.attached(id).toArray();
   }
 
   facts(id: LeaseId): LeaseFacts | undefined {

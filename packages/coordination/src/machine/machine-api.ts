@@ -1,4 +1,5 @@
 /** The state machine as the service uses it. The replica uses the same object through the engine's port StateMachine. */
+
 import type { StateMachine } from '@synod/consensus';
 import type { Alarm, AlarmKind } from '../alarms/alarm.ts';
 import type { AuthState } from '../auth/auth-state.ts';
@@ -13,9 +14,10 @@ import type {
 import type { HashScope, KeyspaceHash } from '../keyspace/keyspace-hash.ts';
 import type { LeaseFacts } from '../leases/lease-commands.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
+import type { ReadonlySortedKeys } from '../order/sorted-keys.ts';
 import type { LeaseChange, StateChanges } from '../state/state-changes.ts';
 import type { ModuleState, StateCommand, StateModule, StateResult } from '../state/state-module.ts';
-import type { FailureOf, Key, KeyEvent, KeySpan, LeaseId, Revision } from '../state/values.ts';
+import type { FailureOf, KeyEvent, KeySpan, LeaseId, Revision } from '../state/values.ts';
 import type { CommandResult } from './commands.ts';
 import type { StateModules } from './registry.ts';
 
@@ -89,8 +91,8 @@ export interface Machine extends StateMachine {
   lease(id: LeaseId): LeaseFacts | undefined;
   /** The keys attached to a lease, in byte order. All reads of leases are only consistent at rest. */
   leaseKeys(id: LeaseId): string[];
-  /** As `leaseKeys`, in arbitrary order and without a copy. */
-  attachedKeys(id: LeaseId): Iterable<Key>;
+  /** As `leaseKeys`, without a copy. */
+  attachedKeys(id: LeaseId): ReadonlySortedKeys;
   leases(): LeaseFacts[];
   /** The ids of all leases in the order of their grants, without a copy. */
   leaseIds(): Iterable<LeaseId>;

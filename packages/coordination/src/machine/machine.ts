@@ -42,6 +42,7 @@ import { leasesModule } from '../leases/leases-module.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
 import { membersModule } from '../members/members-module.ts';
 import { FIRST_OBSERVER_LIFE, type ObserverRoster, observersModule } from '../observers/observers-module.ts';
+import type { ReadonlySortedKeys } from '../order/sorted-keys.ts';
 import { APPLY_LIMITS, type ApplyLimits, ApplyMeter } from '../state/apply-meter.ts';
 import type { Refusal } from '../state/caller.ts';
 import { encodeMeta, META_KEY, readMeta } from '../state/meta-row.ts';
@@ -221,11 +222,10 @@ export class CoordinationMachine implements Machine {
   }
 
   leaseKeys(id: LeaseId): Key[] {
-    // The default sort compares code units. For latin1 strings that is byte order.
-    return this.leaseState.keysOf(id).sort();
+    return this.leaseState.keysOf(id);
   }
 
-  attachedKeys(id: LeaseId): Iterable<Key> {
+  attachedKeys(id: LeaseId): ReadonlySortedKeys {
     return this.leaseState.attached(id);
   }
 

@@ -184,8 +184,8 @@ export class LeaderLeases {
       answer(encodeNoTimeToLive({ kind: 'notFound' }));
       return;
     }
-    // A copy, because keys may change while they are sorted and encoded over several turns.
-    const keys = question.withKeys ? [...this.parts.machine.attachedKeys(question.id)] : [];
+    // A copy, because keys may change while they are encoded over several turns.
+    const keys = question.withKeys ? this.parts.machine.attachedKeys(question.id).toArray() : [];
     const found = { remainingSeconds, grantedSeconds: facts.ttlSeconds };
     this.parts.pieces.run(timeToLiveAnswerInSteps(found, keys), answer);
   }

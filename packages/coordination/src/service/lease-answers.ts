@@ -1,8 +1,7 @@
 /** Questions about leases between members, and their answers, as bytes. The version is that of the surrounding call. */
 import { ByteReader, ByteWriter, MalformedBytes } from '@synod/consensus';
-import { sortedInSteps } from '../order/sorted-runs.ts';
 import { type Caller, type Refusal, readCaller, writeCaller } from '../state/caller.ts';
-import { byBytes, type Key, type LeaseId, leaseId } from '../state/values.ts';
+import { type Key, type LeaseId, leaseId } from '../state/values.ts';
 import type { KeyList } from './service-api.ts';
 
 export type RenewAnswer =
@@ -134,10 +133,7 @@ export function encodeNoTimeToLive(
   return writer.finish();
 }
 
-/**
- * Encodes the answer for a lease that was found. Sorts its keys, of which there may be very many, and yields between
- * pieces.
- */
+/** Encodes the answer for a lease that was found. It may have very many keys, so this yields between pieces. */
 export function* timeToLiveAnswerInSteps(
   facts: { readonly remainingSeconds: number; readonly grantedSeconds: number },
   keys: readonly Key[],
@@ -148,7 +144,7 @@ export function* timeToLiveAnswerInSteps(
   writer.varint(facts.grantedSeconds);
   writer.varint(keys.length);
   let written = 0;
-  for (const key of yield* sortedInSteps(keys, byBytes)) {
+  for (const key of keys) {
     writer.latin1(key);
     if (++written % KEYS_A_STEP === 0) yield;
   }

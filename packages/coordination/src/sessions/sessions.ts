@@ -7,13 +7,12 @@ import { unreachable } from '@synod/consensus';
 import type { Rights } from '../auth/rights.ts';
 import type { Backend, Table } from '../backend/backend.ts';
 import type { Leases } from '../leases/leases.ts';
-import { sortedInSteps } from '../order/sorted-runs.ts';
+import { NO_KEYS, SortedKeys } from '../order/sorted-keys.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { ChangeWaiters } from '../state/change-waiters.ts';
 import { plain } from '../state/plain-name.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
-import { TextSet } from '../state/text-map.ts';
-import { byBytes, type Key, type LeaseId, leaseId, type SessionId, sessionId } from '../state/values.ts';
+import { type Key, type LeaseId, leaseId, type SessionId, sessionId } from '../state/values.ts';
 import type { Losses, NodeChecks } from './node-checks.ts';
 import type {
   NewSession,
@@ -39,7 +38,7 @@ export const SESSIONS_CHANGED = 'sessions';
 interface Session {
   readonly facts: SessionFacts;
   /** The keys that it has locked. Not stored, because every key's record names its holder. */
-  readonly keys: TextSet<Key>;
+  readonly keys: SortedKeys;
   /** Keys that the entry which ends the session has freed already. They still get its lock-delay. */
   readonly freed: Key[];
 }
@@ -79,7 +78,7 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
     this.rights = rights;
     this.checks = checks;
     leases.addDependents({
-      keysOf: (id) => this.byLease.get(id)?.keys ?? [],
+      keysOf: (id) => this.byLease.get(id)?.keys ?? NO_KEYS,
       leaseEnded: (entry, id) => this.endOfLease(entry, id),
     });
   }
@@ -222,7 +221,7 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
   }
 
   private add(facts: SessionFacts): void {
-    const session: Session = { facts, keys: new TextSet(), freed: [] };
+    const session: Session = { facts, keys: new SortedKeys(), freed: [] };
     this.sessions.set(facts.id, session);
     if (facts.leaseSeconds > 0) this.byLease.set(leaseOfSession(facts.id), session);
   }
@@ -257,19 +256,18 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
         this.longestDelayNs = Math.max(lockDelayNs, this.longestDelayNs);
       }
       this.changed();
-      if (isDelayed) for (const listener of this.delayListeners) listener([...keys, ...freed], lockDelayNs);
+      if (isDelayed)
+        for (const listener of this.delayListeners) listener(keys.toArray().concat(freed), lockDelayNs);
     }
     // Keys of the leases are deleted first, so that none is unlocked and then deleted in the same revision.
     for (const { facts } of ending) {
       const lease = leaseOfSession(facts.id);
       if (!this.byLease.delete(lease)) continue;
       const revocation = this.leases.revoke(lease);
-      if (revocation.kind === 'revoked')
-        yield* entry.deleteKeys(yield* sortedInSteps(revocation.keys, byBytes));
+      if (revocation.kind === 'revoked') yield* entry.deleteLeased(revocation.keys);
     }
     for (const { facts, keys } of ending) {
-      // Sorted, so that all members change them in the same order.
-      const locked = yield* sortedInSteps([...keys], byBytes);
+      const locked = keys.toArray();
       if (facts.atEnd === 'delete') yield* entry.deleteKeys(locked);
       else yield* entry.unlockKeys(locked);
     }

@@ -123,6 +123,8 @@ export interface EntryInProgress {
   readonly meter: ApplyMeter;
   /** Deletes keys in this entry's revision. Ignores keys that do not exist. */
   deleteKeys(keys: readonly Key[]): Generator<void, void>;
+  /** As `deleteKeys`, for the keys of a lease. All of them exist, and they are in byte order. */
+  deleteLeased(keys: readonly Key[]): Generator<void, void>;
   /** As `deleteKeys`, for all keys of a span. @returns their number */
   deleteSpan(span: KeySpan): Generator<void, number>;
   /** Takes the locks of keys from the session that holds them, which writes new versions. Ignores keys that do not exist. */

@@ -32,13 +32,15 @@ const deletion = (span: ReturnType<typeof spanOf>) =>
   ({ module: 'keyspace', kind: 'deleteRange', span, previous: false }) as const;
 const transaction = (success: unknown[]) =>
   ({ module: 'keyspace', kind: 'transaction', compares: [], success, failure: [] }) as Command;
-const fill = (from: number, count: number, step = 1) =>
-  transaction(Array.from({ length: count }, (_, at) => put(from + step * at)));
+const fill = (from: number, count: number, step = 1, lease = NO_LEASE) =>
+  transaction(Array.from({ length: count }, (_, at) => put(from + step * at, lease)));
+const GRANT = { module: 'leases', kind: 'grant', id: LEASE, ttlSeconds: 10 } as Command;
+const REVOKE = { module: 'leases', kind: 'revoke', id: LEASE, cause: 'asked' } as Command;
 
 function filled(isLate: boolean): MachineUnderTest {
   const subject = new MachineUnderTest(new MemoryBackend(), { ...APPLY_LIMITS, keysATurn: 20 });
   if (isLate) subject.machine.deferRows(() => {});
-  subject.run({ module: 'leases', kind: 'grant', id: LEASE, ttlSeconds: 10 } as Command);
+  subject.run(GRANT);
   subject.run(fill(0, KEYS / 2, 2));
   return subject;
 }
@@ -49,6 +51,8 @@ test('reads, results, history and rows are the same whenever the rows are writte
   const command = fc.oneof(
     fc.tuple(place, fc.constantFrom(NO_LEASE, LEASE)).map(([at, lease]) => put(at, lease)),
     fc.tuple(place, fc.nat(150)).map(([from, count]) => fill(from, count)),
+    fc.tuple(place, fc.nat(190), fc.nat(2)).map(([from, count, gap]) => fill(from, count, gap + 1, LEASE)),
+    fc.constant(REVOKE),
     span.map(deletion),
     fc
       .tuple(place, span, place, span)
@@ -61,7 +65,7 @@ test('reads, results, history and rows are the same whenever the rows are writte
       const same = (read: (subject: MachineUnderTest) => unknown) =>
         assert.deepEqual(read(late), read(early));
       for (const { command, span, back, rows } of steps) {
-        same((subject) => subject.run(command));
+        same((subject) => [subject.run(command), subject.run(GRANT)]);
         same(({ machine }) => [machine.keyCount, machine.leaseKeys(LEASE)]);
         const at = revision(Math.max(1, early.machine.revision - back));
         same(({ machine }) => machine.range({ ...EVERYTHING, span, revision: at, limit: 3 }));
@@ -99,4 +103,16 @@ test('a large deletion takes one turn, and commits and hashes wait for its rows'
   assert.deepEqual([machine.durableIndex, hash.step(10_000)], [machine.appliedIndex, 'whole']);
   subject.crash();
   assert.equal(subject.machine.keyCount, 1);
+});
+
+test('the end of a large lease leaves its rows for later, and the keys between its own', () => {
+  const subject = filled(true);
+  const before = subject.machine.range(EVERYTHING);
+  subject.run(fill(1, KEYS / 2, 2, LEASE));
+  const rows = subject.revisionRows();
+  subject.run(REVOKE);
+  assert.equal(subject.revisionRows(), rows);
+  assert.deepEqual(subject.machine.range(EVERYTHING), { ...before, revision: subject.machine.revision });
+  while (subject.machine.writeRows(1));
+  assert.equal(subject.revisionRows(), rows + KEYS / 2);
 });

@@ -89,11 +89,11 @@ test('what a piece asks for comes behind all that waits, in a later turn', () =>
   assert.equal(planned.length, 0);
 });
 
-test('the answer about a lease with very many keys is encoded in steps, with sorted keys', () => {
+test('the answer about a lease with very many keys is encoded in steps', () => {
   for (const [count, stepsMin] of [
     [0, 0],
     [5, 0],
-    [50_000, 30],
+    [50_000, 10],
   ] as const) {
     const keys = keysOf(count);
     const making = timeToLiveAnswerInSteps(FACTS, keys);
@@ -101,12 +101,11 @@ test('the answer about a lease with very many keys is encoded in steps, with sor
     let step = making.next();
     for (; step.done !== true; step = making.next()) steps++;
     assert.ok(steps >= stepsMin, `${steps} steps`);
-    const sorted = [...keys].sort();
     const read = decodeTimeToLiveAnswer(step.value);
     assert.ok(read.kind === 'found');
     const { remainingSeconds, grantedSeconds } = read;
     assert.deepEqual({ remainingSeconds, grantedSeconds }, FACTS);
     assert.equal(read.keys.length, count);
-    assert.deepEqual([...read.keys], sorted);
+    assert.deepEqual([...read.keys], keys);
   }
 });

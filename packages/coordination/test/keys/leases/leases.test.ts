@@ -55,7 +55,7 @@ test('C20 a revocation names every attached key, and no other', () => {
   module.attach(A, key('left'));
   module.detach(A, key('left'));
   changes.length = 0;
-  assert.deepEqual(module.revoke(A), { kind: 'revoked', keys: ['b', '\xff', 'a', '\x00', 'ab'] });
+  assert.deepEqual(module.revoke(A), { kind: 'revoked', keys: ['\x00', 'a', 'ab', 'b', '\xff'] });
   assert.deepEqual(changes, [{ kind: 'ended', id: A }]);
   assert.deepEqual(module.revoke(A), { kind: 'refused', reason: { code: 'leaseNotFound', id: A } });
   assert.deepEqual(module.keysOf(B), ['other']);

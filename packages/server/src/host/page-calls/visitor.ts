@@ -26,7 +26,7 @@ export class Visitor {
     return now?.rights.refusalOfRoot(now.caller) === undefined;
   }
 
-  may(access: Access, keys: Iterable<Key>): boolean {
+  may(access: Access, keys: readonly Key[]): boolean {
     const now = this.standing();
     return now?.rights.refusalOfKeys(now.caller, keys, access) === undefined;
   }
