@@ -147,6 +147,7 @@ export class KeyspaceWrite implements EntryInProgress {
     const { from, to } = span;
     const count = store.index.countLive(span);
     store.tally.deletions++;
+    if (count === 0) return 0;
     const isLarge = count > Math.max(meter.limits.keysATurn, ATTACHED_KEY_SHARE * store.attachedCount);
     if (to !== undefined && isLarge && store.defersRows) {
       this.deletedRanges = [...(this.deletedRanges ?? []), { from, to }];

@@ -6,6 +6,9 @@ import type { CoordinationMachine } from '../machine/machine.ts';
 import type { MemberMeasurements } from '../service/member-measurements.ts';
 import type { MemberPaces } from './paces.ts';
 
+/** The rows of a large deletion go to the disk in pieces of this share of a commit. Passing a piece to the store holds the thread. */
+const WRITTEN_AHEAD_SHARE = 1 / 4;
+
 export interface UpkeepParts {
   readonly machine: Pick<
     CoordinationMachine,
@@ -97,7 +100,7 @@ export class Upkeep {
       // One more row for each put. Otherwise a client that puts and deletes could hold commits back for ever.
       this.isWritingRows = machine.writeRows(paces.deletedRowsATurn + machine.tally.puts - puts);
       if (!this.isWritingRows) return;
-      if (backend.writeAhead === undefined || this.pendingShare < pendingShare + 1)
+      if (backend.writeAhead === undefined || this.pendingShare < pendingShare + WRITTEN_AHEAD_SHARE)
         this.writeRowsLater(Math.min(pendingShare, this.pendingShare));
       // A deletion is the remedy for a full memory, so its rows must not pile up there.
       else backend.writeAhead((error) => (error ? failed(error) : this.writeRowsLater(this.pendingShare)));
