@@ -27,7 +27,7 @@ const SYSTEM_TURN_CLOCK: TurnClock = {
   defer: atTurnEnd,
   acceptedCount,
   // Node runs a tick that a promise has added only after all other promises.
-  afterPromises: (job) => queueMicrotask(() => process.nextTick(job)),
+  afterPromises: (job) => void Promise.resolve(job).then(process.nextTick),
 };
 
 /** Plain data, so that other threads and processes can report theirs. */

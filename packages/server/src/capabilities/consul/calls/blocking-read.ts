@@ -22,7 +22,7 @@ export interface BlockingSource {
 export interface BlockingRequest {
   readonly options: QueryOptions;
   /** Aborted when nobody waits for the answer any more. */
-  readonly ended: AbortSignal;
+  readonly ended: Pick<AbortController, 'signal'>;
 }
 
 export async function readWhenAbove(
@@ -48,13 +48,13 @@ export async function readWhenAbove(
   });
   const end = (): void => read.end();
   const timer = setTimeout(end, waitMs * (1 + Math.random() * WAIT_JITTER_SHARE));
-  ended.addEventListener('abort', end, { once: true });
+  ended.signal.addEventListener('abort', end, { once: true });
   try {
     read.begin();
-    if (ended.aborted) end();
+    if (ended.signal.aborted) end();
     return (await promise).answer;
   } finally {
     clearTimeout(timer);
-    ended.removeEventListener('abort', end);
+    ended.signal.removeEventListener('abort', end);
   }
 }

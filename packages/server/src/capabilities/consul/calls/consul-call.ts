@@ -58,7 +58,7 @@ export interface ConsulCallParts {
   readonly remoteAddress: string;
   readonly agent: CallingAgent | undefined;
   /** Aborted when the client has gone or the member stops. */
-  readonly ended: AbortSignal;
+  readonly ended: Pick<AbortController, 'signal'>;
 }
 
 export class ConsulCall {
@@ -79,7 +79,7 @@ export class ConsulCall {
   readonly caller: Caller | undefined;
   readonly remoteAddress: string;
   readonly agent: CallingAgent | undefined;
-  readonly ended: AbortSignal;
+  readonly ended: Pick<AbortController, 'signal'>;
 
   constructor(parts: ConsulCallParts) {
     this.member = parts.member;

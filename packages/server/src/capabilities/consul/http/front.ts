@@ -161,7 +161,7 @@ export class ConsulFront {
     request.socket.setTimeout(0);
     await serving;
     const ended = new AbortController();
-    // An abort is costly, and nothing waits after the answer.
+    // A signal and an abort are costly. Node makes the signal at its first use, and nothing waits after the answer.
     response.on('close', () => response.writableEnded || ended.abort(CLIENT_GONE));
     const remoteAddress = request.socket.remoteAddress ?? '';
     const parts = {
@@ -176,7 +176,7 @@ export class ConsulFront {
       bodyStream: streamOf(request),
       remoteAddress,
       agent: await callers.agentOf(request),
-      ended: ended.signal,
+      ended,
     };
     for (let tries = 1; ; tries++) {
       const caller =

@@ -133,7 +133,7 @@ async function* piecesOf(backup: StateBackup, { service, ended }: ConsulCall): A
   const { clusterId, memberId } = service;
   yield writer.begin({ index: backup.index, revision: backup.revision, clusterId, memberId });
   for (;;) {
-    await nextTurn(undefined, { signal: ended });
+    await nextTurn(undefined, { signal: ended.signal });
     const piece = backup.next();
     if (piece === undefined) break;
     yield writer.add(piece);

@@ -256,14 +256,7 @@ export class Receivers {
     claim(line, group, count);
     this.wakeNext(queue.id);
     try {
-      const messages = await this.commitTake(queue, group, request);
-      const part = group.partOf(queue);
-      return messages.flatMap((taken) => {
-        // A later entry may have deleted the message already.
-        const content = part?.shelf.content(taken.number);
-        const story = request.wantsStories ? part?.storyOf(taken.number) : undefined;
-        return content === undefined ? [] : { group: group.number, taken, content, story };
-      });
+      return await this.commitTake(queue, group, request);
     } finally {
       claim(line, group, -count);
     }
@@ -272,8 +265,8 @@ export class Receivers {
   private async commitTake(
     queue: DefinedQueue,
     group: QueueGroup,
-    { attempt, count, hiddenMs, client, work }: ReceiveRequest,
-  ): Promise<readonly TakenMessage[]> {
+    { attempt, count, hiddenMs, client, work, wantsStories }: ReceiveRequest,
+  ): Promise<ReceivedMessage[]> {
     const { clock } = this.broker;
     const deadLetters = queue.deadLetters && (await this.broker.deadLettersOf(queue, group.number));
     const command: QueueTake = {
@@ -289,9 +282,12 @@ export class Receivers {
     let slowAtMs = clock.nowMs() + Math.max(SLOW_TAKE.ms, hiddenMs * SLOW_TAKE.shareOfTimeout);
     while (!client.isGone) {
       const { messages } = await group.run(queue, command);
-      // Many takes share an entry, and each reads up to ten large messages. A client that leaves meanwhile gives them back below.
-      if (messages.length > 0 && work !== undefined) await work.turn().catch(() => {});
-      if (messages.length === 0 || (!client.isGone && clock.nowMs() < slowAtMs)) return messages;
+      const received: ReceivedMessage[] = [];
+      const read = () => received.push(...contentsOf(queue, group, messages, wantsStories));
+      // Many takes share an entry, and each reads up to ten large messages.
+      if (work === undefined) read();
+      else if (!work.runNow(read)) await work.turn().then(read, () => client.isGone || read());
+      if (messages.length === 0 || (!client.isGone && clock.nowMs() < slowAtMs)) return received;
       await group.run(queue, { kind: 'giveBack', queue: queue.id, receipts: messages });
       slowAtMs = Number.POSITIVE_INFINITY;
     }
@@ -332,6 +328,21 @@ export function checkInFlight(
       'OverLimit',
       `${IN_FLIGHT_MAX} messages are in flight. Delete messages when their work is done.`,
     );
+}
+
+function contentsOf(
+  queue: DefinedQueue,
+  group: QueueGroup,
+  messages: readonly TakenMessage[],
+  wantsStories: boolean,
+): ReceivedMessage[] {
+  const part = group.partOf(queue);
+  return messages.flatMap((taken) => {
+    // A later entry may have deleted the message already.
+    const content = part?.shelf.content(taken.number);
+    const story = wantsStories ? part?.storyOf(taken.number) : undefined;
+    return content === undefined ? [] : { group: group.number, taken, content, story };
+  });
 }
 
 /** An empty answer, unless an error says better why there are no messages. */
