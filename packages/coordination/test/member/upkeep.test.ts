@@ -237,7 +237,7 @@ test('S11 the rows of a large deletion outpace the puts, and leave the memory in
     tally.puts += 10;
     job();
   }
-  assert.deepEqual([world.left, world.wentAhead], [0, [40, 40]]);
+  assert.deepEqual([world.left, world.wentAhead], [0, [20, 20, 20, 20]]);
 });
 
 test('a commit is prepared in turns, until nothing is left or clients change more', () => {

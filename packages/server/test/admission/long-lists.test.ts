@@ -13,6 +13,7 @@ import { CHILDREN_A_STEP } from '../../src/capabilities/zookeeper/requests/child
 import { type ConsulClient, clientOf, SETTINGS } from '../capabilities/consul/consul-client.ts';
 import { FrameClient, multiOf } from '../capabilities/zookeeper/frame-client.ts';
 import { servedCluster, zookeeperPort } from '../capabilities/zookeeper/served-cluster.ts';
+import { AuthClient, callAsRoot, enableUsers, tokenOf } from '../member/auth-client.ts';
 import type { TestMember } from '../member/test-cluster.ts';
 
 const COUNT = 3_000;
@@ -197,4 +198,14 @@ test('AD14 many watchers all get large values, over gRPC and JSON, and their mem
   for (let put = 0; put < puts; put++) await member.client.put('large', 'x'.repeat(valueBytes));
   await until(() => heard.every((bytes) => Math.floor(bytes / valueBytes) === puts));
   await until(() => admission.figures.heldBytes === 0);
+});
+
+// It enables authentication, so it comes last.
+test('A8 a large deletion that wants its records deletes nothing without the right to read', async (t) => {
+  await enableUsers(member);
+  await callAsRoot(member, ['Auth/RoleGrantPermission', { name: 'shop', perm: { permType: 1n, ...ALL } }]);
+  const writer = new AuthClient(member, await tokenOf(member, 'u', 'u'));
+  t.after(() => writer.close());
+  assert.match((await writer.call('KV/DeleteRange', { ...ALL, prev_kv: true })).text, /permission denied/);
+  assert.ok(Number((await writer.call('KV/DeleteRange', ALL)).answer['deleted']) >= COUNT);
 });
