@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { type TableMessage, tableEncode } from '@synod/client/test/wire/table-codec.ts';
+import { Keyspace } from '@synod/coordination/keyspace/keyspace.ts';
 import { KeyspaceStore } from '@synod/coordination/keyspace/store.ts';
 import { OPEN_ACL } from '@synod/coordination/tree/znode.ts';
 import { connectGrpc } from '@synod/network/grpc/client.ts';
@@ -198,6 +199,27 @@ test('AD14 many watchers all get large values, over gRPC and JSON, and their mem
   for (let put = 0; put < puts; put++) await member.client.put('large', 'x'.repeat(valueBytes));
   await until(() => heard.every((bytes) => Math.floor(bytes / valueBytes) === puts));
   await until(() => admission.figures.heldBytes === 0);
+});
+
+test('readers of a large value of Consul share its answer, and keep none while they block', async (t) => {
+  const [first, second] = ['a', 'b'].map((letter) => letter.repeat(300_000)) as [string, string];
+  await consul.json('PUT /v1/kv/big', { body: first });
+  const { index, text } = await consul.send('/v1/kv/big?raw');
+  assert.equal(text, first);
+  const toText = t.mock.method(Buffer.prototype, 'toString');
+  const encodings = () =>
+    toText.mock.calls.filter((call: { this: unknown }) => (call.this as Buffer).length === first.length)
+      .length;
+  const looks = t.mock.method(Keyspace.prototype, 'recordOf');
+  const readers = Array.from({ length: 20 }, () => consul.json(`/v1/kv/big?index=${index}`));
+  await until(() => looks.mock.callCount() >= readers.length);
+  assert.equal(encodings(), 0);
+  await consul.json('PUT /v1/kv/big', { body: second });
+  for (const pairs of await Promise.all(readers))
+    assert.equal((pairs as { Value: string }[])[0]!.Value, btoa(second));
+  assert.ok(encodings() > 0 && encodings() < readers.length, `${encodings()} encodings`);
+  const pretty = (await consul.send('/v1/kv/big?pretty')).text;
+  assert.equal(pretty, `${JSON.stringify(await readers[0], undefined, 4)}\n`);
 });
 
 // It enables authentication, so it comes last.

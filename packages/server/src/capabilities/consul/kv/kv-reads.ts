@@ -7,12 +7,16 @@ import type { WaitingReader } from '@synod/coordination/recipes/blocking-read.ts
 import type { KeyWaits } from '@synod/coordination/recipes/key-waits.ts';
 import { RANGE_RESTARTS_MAX } from '@synod/coordination/recipes/limits.ts';
 import { PageFailure, PageReader, pagesOfMember } from '@synod/coordination/recipes/range-reading.ts';
-import { PART_BYTES } from '../../../base/admission/limits.ts';
+import { JSON_TYPE } from '@synod/network/http1/text-answers.ts';
+import { PART_BYTES, SMALL_BYTES } from '../../../base/admission/limits.ts';
+import type { AnswerSteps } from '../../../base/admission/long-answers.ts';
 import { type ConsulAnswer, empty, type IndexedAnswer, json } from '../calls/answer.ts';
 import { type ConsulCall, readModule } from '../calls/consul-call.ts';
 import { serviceError } from '../calls/consul-error.ts';
+import { toJson } from '../calls/json.ts';
 import { RECORDS_A_STEP } from '../calls/limits.ts';
 import { type ListSteps, longJson } from '../calls/long-json.ts';
+import { wantsPretty } from '../calls/query-options.ts';
 import { refusalError } from '../calls/refusal-error.ts';
 import type { KvNames } from './kv-names.ts';
 import { kvPair } from './kv-pair.ts';
@@ -41,25 +45,42 @@ export class KvReads {
     return query.has('recurse') ? this.list(call, name, 'records') : this.find(call, name);
   }
 
-  private find(call: ConsulCall, name: string): Promise<ConsulAnswer> {
+  /** No request keeps a large value while it waits. All that found the same version share one answer. */
+  private async find(call: ConsulCall, name: string): Promise<ConsulAnswer> {
+    const { service, options, query, work } = call;
     const key = this.names.keyOf(name);
-    const read = async (linearizable = false): Promise<IndexedAnswer> => {
-      const [mayRead, revision, record] = await readModule(
-        call.service,
-        batchesModule,
-        linearizable,
-        (batches) =>
-          [readerOf(batches, call)(key), batches.keys.revision, batches.keys.recordOf(key)] as const,
-      );
-      if (!mayRead) throw refusalError('permissionDenied');
-      if (record === undefined) return empty({ status: 404, index: revision });
-      return call.query.has('raw')
-        ? raw(record)
-        : json([kvPair(name, record)], { index: record.modRevision });
+    let largeIndex: number | undefined;
+    const look = (batches: Batches, bytesMax = SMALL_BYTES): IndexedAnswer => {
+      if (!readerOf(batches, call)(key)) throw refusalError('permissionDenied');
+      const record = batches.keys.recordOf(key);
+      largeIndex = record && record.value.length > bytesMax ? record.modRevision : undefined;
+      if (record === undefined) return empty({ status: 404, index: batches.keys.revision });
+      if (largeIndex !== undefined) return empty({ index: largeIndex });
+      return query.has('raw') ? raw(record) : json([kvPair(name, record)], { index: record.modRevision });
     };
-    // One key is little work, so it needs no further turn after its quorum round.
-    if (call.options.index === 0) return read(call.options.mode !== 'stale');
-    return this.block(call, [{ from: key, to: undefined }], read);
+    const read = (bytesMax?: number) =>
+      readModule(service, batchesModule, false, (batches) => look(batches, bytesMax));
+    let answer: ConsulAnswer | undefined;
+    if (options.index > 0) answer = await this.block(call, [{ from: key, to: undefined }], read);
+    else {
+      // A quorum round ends for many reads at once.
+      await readModule(service, batchesModule, options.mode !== 'stale', (batches) =>
+        work.runNow(() => {
+          answer = look(batches);
+        }),
+      );
+      if (answer === undefined) await work.turn();
+      answer ??= await read();
+    }
+    if (largeIndex === undefined) return answer;
+    const [version, isPretty] = [largeIndex, wantsPretty(query)];
+    await work.turn();
+    const body = await work.built({
+      key: JSON.stringify([call.caller, key, query.has('raw'), isPretty]),
+      version: () => version,
+      begin: async () => partsOf(await read(Number.POSITIVE_INFINITY), isPretty),
+    });
+    return body.head.kind === 'empty' ? body.head : { ...body.head, body };
   }
 
   /** A blocking read looks only at the index until that has risen. */
@@ -145,6 +166,21 @@ export class KvReads {
       },
     });
   }
+}
+
+type AnswerHead =
+  | Extract<ConsulAnswer, { kind: 'empty' }>
+  | Omit<Extract<ConsulAnswer, { kind: 'parts' }>, 'body'>;
+
+function* partsOf(answer: IndexedAnswer, isPretty: boolean): AnswerSteps<AnswerHead> {
+  const { index, headers = {} } = answer;
+  if (answer.kind !== 'json' && answer.kind !== 'bytes') return { head: empty({ status: 404, index }) };
+  const [type, bytes] =
+    answer.kind === 'bytes'
+      ? [answer.type, answer.bytes]
+      : [JSON_TYPE, Buffer.from(toJson(answer.value, isPretty) + (isPretty ? '\n' : ''))];
+  for (let at = 0; at < bytes.length; at += PART_BYTES) yield bytes.subarray(at, at + PART_BYTES);
+  return { head: { kind: 'parts', type, index, headers } };
 }
 
 /** Tells which keys the caller may read now. @throws ConsulError */
