@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { MessageShelf } from '@synod/coordination/queues/message-shelf.ts';
+import { until } from '@synod/network/test/until.ts';
 import { QUEUES_A_STEP } from '../../../src/capabilities/queues/model/limits.ts';
 import { queueMember } from './queue-member.ts';
+import { TestTopic } from './topic-client.ts';
 
-const { client, host, untilWaiting } = await queueMember({ after });
+const { client, host, services, untilWaiting } = await queueMember({ after });
 const { admission } = host;
 
 test('a client without memory left is throttled, and its receive takes no message', async () => {
@@ -61,4 +63,18 @@ test('a new queue goes to the group with the fewest, also after changes and dele
     (Queues as { Groups: number[] }[]).flatMap(({ Groups }) => Groups),
     [1, 2, 1, 2],
   );
+});
+
+test('a publish with megabytes of copies waits until those of the last are stored, and a small one does not', async (t) => {
+  const topic = await TestTopic.created(client);
+  const queues = await Promise.all(Array.from({ length: 20 }, () => client.queue()));
+  for (const queue of queues) await topic.subscribe(queue);
+  const commits = t.mock.method(services[1]!, 'reclaim', (_stored: () => void) => {});
+  const large = [1, 2].map(() => topic.publish('x'.repeat(250_000)));
+  await until(() => commits.mock.callCount() > 0);
+  await topic.publish('small');
+  assert.equal((await queues[0]!.receive()).length, 2);
+  commits.mock.calls[0]!.arguments[0]!();
+  await Promise.all(large);
+  assert.equal((await queues[0]!.receive()).length, 1);
 });
