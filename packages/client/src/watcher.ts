@@ -157,7 +157,8 @@ export class ResumingWatcher {
         onEnd: ({ code, text }, mayGoOn) => {
           if (this.ended !== undefined) return;
           // As in etcd's client, other members are tried after failures that may not happen there.
-          const isLost = mayGoOn || code === STATUS.cancelled || code === STATUS.ok;
+          const wasReset = code === STATUS.internal && this.hasBegun;
+          const isLost = mayGoOn || wasReset || code === STATUS.cancelled || code === STATUS.ok;
           this.ended = isLost ? 'lost' : new CallFailure('call', { code, text });
           this.wake();
         },

@@ -235,6 +235,8 @@ test('resumes a watch after the last revision that it saw', async (context) => {
     opened++;
     if (opened === 1) return { kind: 'break', messages: [created, event(5n), event(6n)] };
     if (opened === 2) return { kind: 'break', messages: [{ ...created, header: { revision: 9n } }] };
+    // As when a member resets a stream that is not read.
+    if (opened === 3) return { kind: 'failure', code: 13, text: 'stream reset' };
     const later = { ...created, header: { revision: 9n } };
     return { kind: 'break', messages: [later, event(7n), { canceled: true, cancel_reason: 'enough' }] };
   });
@@ -244,7 +246,7 @@ test('resumes a watch after the last revision that it saw', async (context) => {
   const starts = stub.calls.map(
     ({ request }) => (request['create_request'] as { start_revision?: bigint }).start_revision,
   );
-  assert.deepEqual(starts, [undefined, 7n, 7n]);
+  assert.deepEqual(starts, [undefined, 7n, 7n, 7n]);
   assert.equal(stub.calls[0]!.headers['hasleader'], 'true');
 });
 
