@@ -51,7 +51,7 @@ export * from './members/member-commands.ts';
 export { REPAIR_VERSION } from './members/members-module.ts';
 export * from './members/replacement-id.ts';
 export * from './observers/observers-module.ts';
-export * from './order/sorted-runs.ts';
+export * from './order/sorting.ts';
 export type { AutoCompactionPlan } from './service/auto-compaction.ts';
 export * from './service/copy-steps.ts';
 export {

@@ -5,7 +5,7 @@
  * A single key k is stored as the span from k to k with a zero byte appended, which is the next possible key. So the
  * code below needs no case for single keys.
  */
-import type { ReadonlySortedKeys } from '../order/sorted-keys.ts';
+import type { ReadonlySortedKeys } from '../order/sorting.ts';
 import { ALL_AFTER, type Key, type KeySpan, key } from '../state/values.ts';
 
 interface Stretch {

@@ -2,7 +2,7 @@
  * Decides what a caller may do: for commands on every member, for reads on the member that answers them
  * (docs/internals/spec/auth.md). Only called while auth is enabled.
  */
-import type { ReadonlySortedKeys } from '../order/sorted-keys.ts';
+import type { ReadonlySortedKeys } from '../order/sorting.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import type { Key, KeySpan } from '../state/values.ts';
 import type { Role, User } from './accounts.ts';

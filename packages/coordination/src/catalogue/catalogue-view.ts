@@ -1,5 +1,5 @@
 /** The catalogue of one moment, for reads that take several turns. Its methods are the catalogue's, but long lists are sorted in steps. */
-import { sortedInSteps } from '../order/sorted-runs.ts';
+import { sortedInSteps } from '../order/sorting.ts';
 import { byBytes } from '../state/values.ts';
 import type { CatalogueCheck, CatalogueNode, CatalogueService } from './catalogue-records.ts';
 import type { CatalogueStore } from './catalogue-store.ts';

@@ -4,7 +4,7 @@
  */
 import { unreachable } from '@synod/consensus';
 import type { Rights } from '../auth/rights.ts';
-import type { ReadonlySortedKeys } from '../order/sorted-keys.ts';
+import type { ReadonlySortedKeys } from '../order/sorting.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { type Key, type KeySpan, type LeaseId, NO_LEASE } from '../state/values.ts';
 import type {

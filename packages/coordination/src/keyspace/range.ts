@@ -1,7 +1,7 @@
 /**
  * Reads of ranges, with all options of etcd. The steps are in etcd's order: find the keys, filter by revision, sort,
  * then limit. `count` is the number of keys found, before the filters.
- */ import { type Order, sortedInSteps } from '../order/sorted-runs.ts';
+ */ import { type Order, sortedInSteps } from '../order/sorting.ts';
 import { type ApplyMeter, UNMETERED } from '../state/apply-meter.ts';
 import type { FailureOf, Key, KeyRecord, Revision } from '../state/values.ts';
 import type { KeyEntry } from './key-entry.ts';

@@ -8,7 +8,7 @@ import { assert, unreachable } from '@synod/consensus';
 import type { Rights } from '../auth/rights.ts';
 import { type Backend, TABLE } from '../backend/backend.ts';
 import { LEASE_TTL_SECONDS_MAX } from '../limits.ts';
-import { NO_KEYS, type ReadonlySortedKeys, SortedKeys } from '../order/sorted-keys.ts';
+import { NO_KEYS, type ReadonlySortedKeys, SortedKeys } from '../order/sorting.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import type { LeaseChange } from '../state/state-changes.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';

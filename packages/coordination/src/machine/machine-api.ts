@@ -14,7 +14,7 @@ import type {
 import type { HashScope, KeyspaceHash } from '../keyspace/keyspace-hash.ts';
 import type { LeaseFacts } from '../leases/lease-commands.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
-import type { ReadonlySortedKeys } from '../order/sorted-keys.ts';
+import type { ReadonlySortedKeys } from '../order/sorting.ts';
 import type { LeaseChange, StateChanges } from '../state/state-changes.ts';
 import type { ModuleState, StateCommand, StateModule, StateResult } from '../state/state-module.ts';
 import type { FailureOf, KeyEvent, KeySpan, LeaseId, Revision } from '../state/values.ts';

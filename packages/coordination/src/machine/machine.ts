@@ -42,7 +42,7 @@ import { leasesModule } from '../leases/leases-module.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
 import { membersModule } from '../members/members-module.ts';
 import { FIRST_OBSERVER_LIFE, type ObserverRoster, observersModule } from '../observers/observers-module.ts';
-import type { ReadonlySortedKeys } from '../order/sorted-keys.ts';
+import type { ReadonlySortedKeys } from '../order/sorting.ts';
 import { APPLY_LIMITS, type ApplyLimits, ApplyMeter } from '../state/apply-meter.ts';
 import type { Refusal } from '../state/caller.ts';
 import { encodeMeta, META_KEY, readMeta } from '../state/meta-row.ts';

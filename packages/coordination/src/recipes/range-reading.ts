@@ -7,7 +7,7 @@ import { assert } from '@synod/consensus';
 import type { PageQuery, PageResult, RangeQuery } from '../keyspace/keyspace-commands.ts';
 import { hasBounds, isWithinBounds, recordOrder, withoutValue } from '../keyspace/range.ts';
 import type { Failure } from '../machine/commands.ts';
-import { SortedRuns } from '../order/sorted-runs.ts';
+import { SortedRuns } from '../order/sorting.ts';
 import type { CoordinationService, ServiceFailure } from '../service/service-api.ts';
 import { MEMBER_CALLER } from '../state/caller.ts';
 import type { Key, KeyRecord, KeySpan, Revision } from '../state/values.ts';

@@ -7,7 +7,7 @@ import { unreachable } from '@synod/consensus';
 import type { Rights } from '../auth/rights.ts';
 import type { Backend, Table } from '../backend/backend.ts';
 import type { Leases } from '../leases/leases.ts';
-import { NO_KEYS, SortedKeys } from '../order/sorted-keys.ts';
+import { NO_KEYS, SortedKeys } from '../order/sorting.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { ChangeWaiters } from '../state/change-waiters.ts';
 import { plain } from '../state/plain-name.ts';

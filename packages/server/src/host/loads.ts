@@ -2,8 +2,8 @@
 
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import type { AdmissionFigures } from '../base/admission/admission.ts';
-import { atOnce } from '../base/admission/at-once.ts';
 import type { LoadTables } from '../base/admission/lanes.ts';
+import { atOnce } from '../base/admission/long-answers.ts';
 import { MetricFamilies } from '../base/metrics/families.ts';
 import { type HealthFinding, warning } from './health.ts';
 import type { BasicHost } from './host.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { MergedSpans } from '../../../src/auth/merged-spans.ts';
-import { SortedKeys } from '../../../src/order/sorted-keys.ts';
+import { SortedKeys } from '../../../src/order/sorting.ts';
 import { type Key, key } from '../../../src/state/values.ts';
 
 const keyAt = (place: number) => key(`${place}`.padStart(5, '0'));

@@ -7,7 +7,7 @@ import type { Catalogue } from '@synod/coordination/catalogue/catalogue.ts';
 import type { CatalogueCheck, CatalogueService } from '@synod/coordination/catalogue/catalogue-records.ts';
 import type { CatalogueView, RecordSteps } from '@synod/coordination/catalogue/catalogue-view.ts';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
-import { sortedInSteps } from '@synod/coordination/order/sorted-runs.ts';
+import { sortedInSteps } from '@synod/coordination/order/sorting.ts';
 import type {
   ShownHealth,
   ShownInstance,

@@ -1,7 +1,7 @@
 /** Reads the XML of requests, within limits and without document types. */
 
 import { type QualifiedTag, SAXParser } from 'sax';
-import { atOnce } from '../../../base/admission/at-once.ts';
+import { atOnce } from '../../../base/admission/long-answers.ts';
 import type { DoorExchange } from './door-exchange.ts';
 import { DoorRefusal } from './door-refusal.ts';
 import { XML_BYTES_MAX, XML_DEPTH_MAX, XML_ELEMENTS_MAX } from './limits.ts';

@@ -5,7 +5,7 @@
 import { byBytes, type Key, type LeaseId } from '@synod/coordination';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import { leasesModule } from '@synod/coordination/leases/leases-module.ts';
-import { sortedInSteps } from '@synod/coordination/order/sorted-runs.ts';
+import { sortedInSteps } from '@synod/coordination/order/sorting.ts';
 import { contenderKey, contenderSpan } from '@synod/coordination/recipes/ownership.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
 import type { ShownLock, ShownRows } from '@synod/dashboard/api/calls.ts';
