@@ -58,12 +58,12 @@ export class KeyspaceHash {
   }
 
   /** Hashes up to `rowsMax` rows. @returns `compacted` if a compaction above the revision happened meanwhile */
-  step(rowsMax: number): 'more' | 'whole' | 'compacted' {
+  step(rowsMax: number): 'more' | 'awaitsRows' | 'whole' | 'compacted' {
     const { store } = this;
     if (store.compactedTo !== this.compacted || store.loads !== this.loads) this.restart();
     if (store.compactRevision > this.revision) return 'compacted';
     if ((store.tombstones.firstMissing(0)?.revision ?? Number.POSITIVE_INFINITY) <= this.revision)
-      return 'more';
+      return 'awaitsRows';
     let rows = this.takeChanges(rowsMax);
     if (rows >= rowsMax) return 'more';
     for (const entry of store.index.entries({ from: this.nextKey, to: ALL_AFTER })) {

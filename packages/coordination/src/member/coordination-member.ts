@@ -183,6 +183,10 @@ export class CoordinationMember implements OutputReceivers {
     this.upkeep = new Upkeep({
       ...parts,
       measurements,
+      rowsWritten: () => {
+        this.hub.rowsWritten();
+        this.pump.wake();
+      },
       failed: (error) => parts.observe({ kind: 'commitFailed', detail: error.message }),
     });
     this.autoCompaction = makeAutoCompaction(spaceParts);

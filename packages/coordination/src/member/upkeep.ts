@@ -28,6 +28,8 @@ export interface UpkeepParts {
     MemberPaces,
     'commitRows' | 'commitIntervalMs' | 'deletedRowsATurn' | 'sweepRowsATurn'
   >;
+  /** Called after each piece of a large deletion's rows. */
+  readonly rowsWritten?: () => void;
   /** A commit failed, so the member must stop. */
   readonly failed: (error: Error) => void;
   readonly measurements: Pick<MemberMeasurements, 'compactionStep' | 'compacted'>;
@@ -99,6 +101,7 @@ export class Upkeep {
       if (this.committing) this.noteProgress();
       // One more row for each put. Otherwise a client that puts and deletes could hold commits back for ever.
       this.isWritingRows = machine.writeRows(paces.deletedRowsATurn + machine.tally.puts - puts);
+      this.parts.rowsWritten?.();
       if (!this.isWritingRows) return;
       if (backend.writeAhead === undefined || this.pendingShare < pendingShare + WRITTEN_AHEAD_SHARE)
         this.writeRowsLater(Math.min(pendingShare, this.pendingShare));

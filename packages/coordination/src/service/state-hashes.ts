@@ -49,10 +49,12 @@ export class StateHashes {
       completion.complete(hash);
       return;
     }
-    this.inPieces('keyspace', completion, (): KeyspaceHashed | Failure | undefined => {
+    this.inPieces('keyspace', completion, (): KeyspaceHashed | Failure | 'awaitsRows' | undefined => {
       switch (hash.step(HASH_ROWS_A_TURN)) {
         case 'more':
           return undefined;
+        case 'awaitsRows':
+          return 'awaitsRows';
         case 'whole': {
           const { sum, compactedTo } = hash;
           // Reports the compaction before this revision, so that the answer does not change when this one is compacted.
@@ -100,7 +102,7 @@ export class StateHashes {
   private inPieces<Result extends KeyspaceHashed | StateHashed | Failure>(
     what: 'keyspace' | 'everything',
     completion: Completion<Result | ServiceFailure>,
-    takePiece: () => Result | undefined,
+    takePiece: () => Result | 'awaitsRows' | undefined,
     close: () => void = () => {},
   ): void {
     if (this.running >= HASHES_AT_ONCE_MAX) {
@@ -108,10 +110,14 @@ export class StateHashes {
       return;
     }
     this.running++;
-    const { nowMs, measurements, pieces } = this.parts;
+    const { machine, nowMs, measurements, pieces } = this.parts;
     const startedMs = nowMs();
     const goOn = (): void => {
       const result = this.stopped ? STOPPED : takePiece();
+      if (result === 'awaitsRows') {
+        machine.whenSettled(() => pieces.later(goOn));
+        return;
+      }
       if (result === undefined) {
         pieces.later(goOn);
         return;

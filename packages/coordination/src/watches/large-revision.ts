@@ -34,12 +34,18 @@ export class LargeRevision {
   isWanted = false;
   /** Everything was read and delivered to all watchers that are not paused. Written by the hub. */
   isIdle = false;
+  /** The next rows of a large deletion are not written yet. The hub clears it. */
+  awaitsRows = false;
 
   constructor(revision: Revision, history: WatchHistory, limits: WatchLimits) {
     this.revision = revision;
     this.history = history;
     this.limits = limits;
     this.compactRevision = history.compactRevision;
+  }
+
+  get hasWork(): boolean {
+    return !this.isIdle && !this.awaitsRows;
   }
 
   get isEmpty(): boolean {
@@ -101,7 +107,7 @@ export class LargeRevision {
     const { deliveriesAStepMax, bytesAStepMax } = this.limits;
     const bytesRead = this.position < this.part.length ? 0 : this.readPart(rowsMax);
     const { part, position } = this;
-    // The rows of a large deletion are written between the turns.
+    this.awaitsRows = part.length === 0 && !this.isWhole;
     if (part.length === 0) return TURN_IS_OVER;
     let deliveries = 0;
     let lookups = 0;

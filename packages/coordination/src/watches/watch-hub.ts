@@ -62,7 +62,7 @@ export class WatchHub {
 
   /** Whether `catchUp` has something to do. */
   get hasWork(): boolean {
-    return this.ready.size > 0 || this.large?.isIdle === false;
+    return this.ready.size > 0 || this.large?.hasWork === true;
   }
 
   get streamCount(): number {
@@ -94,6 +94,11 @@ export class WatchHub {
     this.reportPostponed();
   }
 
+  /** More rows of large deletions can be read. */
+  rowsWritten(): void {
+    if (this.large !== undefined) this.large.awaitsRows = false;
+  }
+
   /** A snapshot replaced the state. The revisions in between were not published, so they are read from the history. */
   restored(): void {
     const nextRevision = toRevision(this.revision + 1);
@@ -118,7 +123,7 @@ export class WatchHub {
       const { large } = this;
       const stream = this.ready.values().next().value;
       this.isLargesTurn = !this.isLargesTurn;
-      if (this.isLargesTurn && large?.isIdle === false) rows += this.stepLarge(large, rowsMax - rows);
+      if (this.isLargesTurn && large?.hasWork === true) rows += this.stepLarge(large, rowsMax - rows);
       else if (stream !== undefined) rows += this.step(stream, rowsMax - rows);
     }
   }

@@ -14,6 +14,7 @@ import {
   TABLE,
 } from '@synod/coordination';
 import fc from 'fast-check';
+import { WatchHub } from '../../src/watches/watch-hub.ts';
 import { EVERYTHING } from '../keys/keyspace/everything.ts';
 import { MachineUnderTest } from './machine-under-test.ts';
 
@@ -98,7 +99,10 @@ test('a large deletion takes one turn, and commits and hashes wait for its rows'
   const hash = machine.beginHash(revision(0));
   assert.ok(!('kind' in hash));
   machine.persist(() => {});
-  assert.deepEqual([subject.revisionRows(), machine.durableIndex, hash.step(10_000)], [rows + 1, 0, 'more']);
+  assert.deepEqual(
+    [subject.revisionRows(), machine.durableIndex, hash.step(10_000)],
+    [rows + 1, 0, 'awaitsRows'],
+  );
   while (machine.writeRows(1));
   assert.deepEqual([machine.durableIndex, hash.step(10_000)], [machine.appliedIndex, 'whole']);
   subject.crash();
@@ -115,4 +119,22 @@ test('the end of a large lease leaves its rows for later, and the keys between i
   assert.deepEqual(subject.machine.range(EVERYTHING), { ...before, revision: subject.machine.revision });
   while (subject.machine.writeRows(1));
   assert.equal(subject.revisionRows(), rows + KEYS / 2);
+});
+
+test('the watchers of a large deletion spend no turns while its rows wait for the disk', () => {
+  const subject = filled(true);
+  const { machine } = subject;
+  const span = spanOf(0, KEYS);
+  subject.run(deletion(span));
+  const hub = new WatchHub(machine.history);
+  const told: number[] = [];
+  hub
+    .openStream({ events: (_id, _at, { length }) => told.push(length), compacted() {}, progress() {} })
+    .create({ id: 0, span, startRevision: machine.revision, puts: true, deletes: true, previous: false });
+  hub.catchUp(10_000);
+  assert.equal(hub.hasWork, false);
+  machine.writeRows(Number.POSITIVE_INFINITY);
+  hub.rowsWritten();
+  hub.catchUp(10_000);
+  assert.deepEqual(told, [KEYS / 2]);
 });

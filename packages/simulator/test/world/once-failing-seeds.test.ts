@@ -48,6 +48,7 @@ const ONCE_FAILING: readonly OnceFailing[] = [
   },
   { seed: 250, protocol: paxosUnderTest, errands: true, what: STATE_AHEAD },
   { seed: 1450, protocol: paxosUnderTest, errands: true, what: STATE_AHEAD },
+  { seed: 70_358, protocol: raftUnderTest, what: 'S11 watchers polled for rows that waited for the disk' },
 ];
 
 for (const { seed, protocol, what, errands = false } of byEffort({
