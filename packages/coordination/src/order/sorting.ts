@@ -1,4 +1,4 @@
-/** Orders for more items than one turn of the event loop can sort. */
+/** Sorts long lists in steps, and keeps large sets of keys sorted. */
 import type { Key } from '../state/values.ts';
 
 /** A compare function as for `Array.sort`: negative if `a` comes first. */

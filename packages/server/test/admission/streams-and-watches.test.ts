@@ -162,3 +162,18 @@ test('AD14 unread events count as memory, and cost their stream when others wait
   for (const { listener } of watchers) listener.onCancel();
   assert.equal(world.admission.figures.heldBytes, 0);
 });
+
+test('AD14 a stream that is read slowly is not reset', (t) => {
+  const { world, watchers } = watchersOfLargeValue(20, 32 * MIB);
+  const breakOff = t.mock.fn();
+  for (const { call, offer } of watchers) {
+    Object.assign(call, { unsentBytes: MIB, breakOff });
+    world.turns();
+    offer();
+  }
+  for (const { call } of watchers) Object.assign(call, { unsentBytes: MIB - 1 });
+  world.pass(STALL_MS_MAX + 500);
+  assert.equal(breakOff.mock.callCount(), 0);
+  world.pass(STALL_MS_MAX);
+  assert.ok(breakOff.mock.callCount() > 0, 'it has stopped reading');
+});

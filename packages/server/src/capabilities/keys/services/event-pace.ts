@@ -96,7 +96,8 @@ export class EventPace {
     this.backlog ??= this.begin();
     this.backlog.hold(bytes - this.backlogBytes);
     this.backlogBytes = bytes;
-    this.backlog.awaitClient(unsentBytes > 0 ? () => call.breakOff?.() : undefined);
+    const resetIfUnread = () => (call.unsentBytes === unsentBytes ? call.breakOff?.() : this.countBacklog());
+    this.backlog.awaitClient(unsentBytes > 0 ? resetIfUnread : undefined);
     if (unsentBytes > 0) call.whenSent?.(() => this.countBacklog());
   }
 }

@@ -122,7 +122,7 @@ const CODES: Readonly<Record<FileRefusalCode | DoorRefusalCode, S3ErrorCode>> = 
   preconditionFailed: 'PreconditionFailed',
 };
 
-/** Makes no `Error`, because a stack trace costs more than the rest of a refusal. */
+/** Makes no `Error`, because stack traces make the refusals of a flood costly. */
 export function s3ErrorOf(error: unknown): Pick<S3Error, 'code' | 'status' | 'message' | 'elements'> {
   if (error instanceof S3Error) return error;
   const isKnown = error instanceof FileRefusal || error instanceof DoorRefusal;
