@@ -16,10 +16,15 @@ const PROGRAM = `
   let youngMib = 0;
   while (kept.push(Array.from({ length: 100 }, () => new Array(100).fill(1))) < 1000)
     youngMib = Math.max(youngMib, getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space').space_size >> 20);
+  let garbageMib = 0;
+  for (let made = 0; made < 200; made++) {
+    Buffer.allocUnsafeSlow(2 ** 20);
+    garbageMib = Math.max(garbageMib, process.memoryUsage().arrayBuffers >> 20);
+  }
   const words = process.argv.slice(1);
   if (words.includes('busy')) for (let job = 0; job < 6; job++) pbkdf2('', '', 2 ** 31 - 1, 8, 'sha1', () => {});
   await stat('.');
-  const facts = { pid: process.pid, youngMib, words, pool: process.env.UV_THREADPOOL_SIZE };
+  const facts = { pid: process.pid, youngMib, garbageMib, words, pool: process.env.UV_THREADPOOL_SIZE };
   process.stdout.write(JSON.stringify(facts), () => process.kill(process.pid, 'SIGKILL'));
 `;
 
@@ -43,7 +48,13 @@ async function run(words: string[], options: SpawnOptions = {}, before = ':') {
     },
   );
   const [output, complaints] = await Promise.all([json(child.stdout!), text(child.stderr!)]);
-  const facts = output as { pid: number; youngMib: number; words: string[]; pool?: string };
+  const facts = output as {
+    pid: number;
+    youngMib: number;
+    garbageMib: number;
+    words: string[];
+    pool?: string;
+  };
   assert.deepEqual([complaints, facts.pid, facts.words], ['', child.pid, words]);
   return facts;
 }
@@ -52,6 +63,13 @@ test('the heap stays small, and a file does not wait for other work of the pool'
   const { youngMib } = await run(['busy', 'two words', '']);
   // Two halves of 8 MiB; V8 has been seen to report more. Without the setting it reaches 128.
   assert.ok(youngMib < 32, `${youngMib} MiB`);
+});
+
+test('dead buffers do not pile up', {
+  skip: !process.versions.v8.startsWith('13.') && 'the setting is for V8 13',
+}, async () => {
+  const { garbageMib } = await run([]);
+  assert.ok(garbageMib < 64, `${garbageMib} MiB`);
 });
 
 test('the operator’s settings stay', async () => {
