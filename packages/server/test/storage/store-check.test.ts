@@ -4,10 +4,12 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { TABLE } from '@synod/coordination';
 import { encodeMeta, META_KEY } from '@synod/coordination/state/meta-row.ts';
 import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
+import { LmdbEnvironment } from '../../src/engine/storage/lmdb-environment.ts';
 import { prepareStoreFile } from '../../src/engine/storage/store-file.ts';
 import { DamagedStore } from '../../src/engine/storage/store-pages.ts';
 
@@ -74,6 +76,39 @@ test('a store passes after commits, open views, an upgrade, defragmentations and
     await backend.close();
     assert.equal(prepareStoreFile(path), undefined, `round ${round}`);
   }
+});
+
+test('a large commit reads its old rows in several turns, and ends whole if the store is closed meanwhile', async (t) => {
+  const { change, path, open } = world(t);
+  const keys = Array.from({ length: 20_000 }, (_, at) => Uint8Array.of(at >> 8, at));
+  const backend = open();
+  for (const key of keys) backend.put(TABLE.leases, key, key);
+  await change(backend, 0);
+  await nextTurn();
+  for (const key of keys) {
+    backend.remove(TABLE.leases, key);
+    backend.put(TABLE.revisions, key, key);
+  }
+  const { write } = LmdbEnvironment.prototype;
+  let removals = 0;
+  function* counted(rows: Parameters<typeof write>[0]) {
+    for (const row of rows) {
+      removals += Number(row.table === TABLE.leases);
+      yield row;
+    }
+  }
+  t.mock.method(LmdbEnvironment.prototype, 'write', function (this: LmdbEnvironment, rows: never) {
+    return write.call(this, counted(rows));
+  });
+  const ended = Promise.all([change(backend, 0), backend.close()]);
+  while (removals === 0) await nextTurn();
+  assert.ok(removals < keys.length / 2, `${removals} rows in one turn`);
+  await ended;
+  assert.equal(prepareStoreFile(path), undefined);
+  const reopened = open();
+  const counts = TABLES.map((table) => [...reopened.scan(table, {})].length);
+  await reopened.close();
+  assert.deepEqual(counts, [1, keys.length, 0]);
 });
 
 test('RP6 a flipped bit is found, or changes no row and no later commit', async (t) => {

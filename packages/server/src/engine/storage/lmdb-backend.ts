@@ -216,6 +216,7 @@ export class LmdbBackend implements Backend {
     if (this.closed) return;
     this.closed = true;
     await this.copying;
+    await this.writing;
     await this.environment.close();
   }
 

@@ -5,6 +5,7 @@
 import { closeSync, fstatSync, fsync, fsyncSync, openSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { open as openFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { latin1Decode, useLatin1Decoder } from '@synod/consensus';
 import { type BackendReader, type Row, type ScanOptions, TABLE, type Table } from '@synod/coordination';
 import { open, type RootDatabase } from 'lmdb';
@@ -28,6 +29,9 @@ const FULL_DISK_FREE_BYTES_MAX = 16 * 1024 * 1024;
 /** Rows and bytes of a replacement written in one transaction, whichever limit is reached first. */
 const FILL_ROWS = 10_000;
 const FILL_BYTES = 4 * 1024 * 1024;
+
+/** Old rows that are read for the checksum in one turn of the event loop. That takes about 5 ms. */
+const LOOKUPS_A_TURN = 4_096;
 
 /**
  * macOS lets a process hold ten locks of LMDB (kern.sysv.semume), and a transaction that is refused its lock never ends. The other
@@ -212,7 +216,8 @@ export class LmdbEnvironment implements BackendReader {
   private async writeInTurn(writes: Iterable<OverlayWrite>): Promise<Error | undefined> {
     if (++turns.taken > WRITERS_MAX) await new Promise<void>((resolve) => turns.waiting.push(resolve));
     try {
-      await this.database.batch(() => this.writeRows(writes));
+      const rows = await this.subtractOldRows(writes);
+      await this.database.batch(() => this.writeRows(rows));
       await this.database.flushed;
       return undefined;
     } catch (error) {
@@ -254,14 +259,26 @@ export class LmdbEnvironment implements BackendReader {
   }
 
   /** Each key may come only once, because reads do not see the running transaction. */
-  private writeRows(writes: Iterable<OverlayWrite>): void {
+  private async subtractOldRows(writes: Iterable<OverlayWrite>): Promise<OverlayWrite[]> {
     // Most rows are new revisions, which need no lookup.
     const [last] = this.scan(TABLE.revisions, { reverse: true, limit: 1 });
     const newAfter = last && latin1Decode(last.key);
+    const rows: OverlayWrite[] = [];
+    let lookups = 0;
+    for (const row of writes) {
+      rows.push(row);
+      if (row.table === TABLE.revisions && (newAfter === undefined || row.key > newAfter)) continue;
+      this.subtractRow(borrowedKey(row.table, row.key));
+      if (++lookups % LOOKUPS_A_TURN === 0) await nextTurn();
+    }
+    return rows;
+  }
+
+  /** This must not pause. While a transaction of the binding is open across turns, views see its rows, and the process cannot exit. */
+  private writeRows(rows: readonly OverlayWrite[]): void {
     let hasSum = this.database.doesExist(SUM_KEY);
-    for (const { table, key, value } of writes) {
+    for (const { table, key, value } of rows) {
       const bytes = borrowedKey(table, key);
-      if (table !== TABLE.revisions || (newAfter !== undefined && key <= newAfter)) this.subtractRow(bytes);
       if (value === REMOVED) void this.database.remove(bytes);
       else {
         this.sum = (this.sum + rowSum(bytes, value)) >>> 0;
