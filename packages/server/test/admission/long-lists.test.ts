@@ -7,7 +7,11 @@ import { KeyspaceStore } from '@synod/coordination/keyspace/store.ts';
 import { OPEN_ACL } from '@synod/coordination/tree/znode.ts';
 import { connectGrpc } from '@synod/network/grpc/client.ts';
 import { until } from '@synod/network/test/until.ts';
+import { connect } from '@synod/sdk';
 import type { Admission } from '../../src/base/admission/admission.ts';
+import { Work } from '../../src/base/admission/work.ts';
+import { BUSY } from '../../src/base/admission/work-refusal.ts';
+import { EventPace } from '../../src/capabilities/keys/services/event-pace.ts';
 import { OPCODE } from '../../src/capabilities/zookeeper/records/opcodes.ts';
 import { MULTI_HEADER, REPLIES, REQUESTS } from '../../src/capabilities/zookeeper/records/records.ts';
 import { CHILDREN_A_STEP } from '../../src/capabilities/zookeeper/requests/children.ts';
@@ -179,6 +183,19 @@ test('a large deletion gives all previous records, and does not read them in the
   }
 });
 
+test('a deletion whose records are refused names the revision before which they can be read', async (t) => {
+  const span = { key: Buffer.from('gone/'), range_end: Buffer.from('gone0') };
+  await transact(NAMES.map((name) => ({ KV: { Verb: 'set', Key: `gone/${name}` } })));
+  t.mock.method(Work.prototype, 'build', (_: unknown, done: (error: Error) => void) => done(BUSY), {
+    times: 1,
+  });
+  const error = await member.client.call('KV', 'DeleteRange', { ...span, prev_kv: true }).catch(String);
+  const revision = BigInt(/taken effect at revision (\d+)/.exec(`${error}`)![1]!);
+  const countAt = async (revision: bigint) =>
+    Number((await member.client.call('KV', 'Range', { ...span, revision, count_only: true }))['count'] ?? 0);
+  assert.deepEqual([await countAt(revision - 1n), await countAt(revision)], [COUNT, 0]);
+});
+
 test('AD14 many watchers all get large values, over gRPC and JSON, and their memory is free afterwards', async (t) => {
   const port = member.running!.clientPorts[0]!;
   const grpc = connectGrpc({ host: '127.0.0.1', port });
@@ -199,6 +216,20 @@ test('AD14 many watchers all get large values, over gRPC and JSON, and their mem
   for (let put = 0; put < puts; put++) await member.client.put('large', 'x'.repeat(valueBytes));
   await until(() => heard.every((bytes) => Math.floor(bytes / valueBytes) === puts));
   await until(() => admission.figures.heldBytes === 0);
+});
+
+test('AD14 our client misses no change when its stream is reset', async (t) => {
+  await using client = await connect(`127.0.0.1:${member.running!.clientPorts[0]}`);
+  const sent = t.mock.method(EventPace.prototype, 'sent');
+  const { revision } = await client.put('reset', '0');
+  const [written, heard] = [[revision], [] as number[]];
+  for await (const change of client.watch('reset', { from: revision })) {
+    if (heard.push(change.revision) === 3) break;
+    (sent.mock.calls.at(-1)!.this as EventPace)['call'].breakOff!();
+    written.push((await client.put('reset', '')).revision);
+  }
+  assert.deepEqual(heard, written);
+  assert.equal(new Set(sent.mock.calls.map((call) => call.this)).size, 3);
 });
 
 test('readers of a large value of Consul share its answer, and keep none while they block', async (t) => {
