@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RPC } from '@synod/client/rpc.ts';
+import { leaseId } from '@synod/coordination';
 import type { Client } from '../client.ts';
 import {
   countText,
@@ -16,6 +17,7 @@ import {
 
 const PUTS_A_TXN = 128;
 const PAGE_KEYS = 500;
+const LEASE = leaseId('1'.repeat(16));
 const DESCEND = 2;
 const BY_MOD_REVISION = 3;
 const MIB_VALUE = 'x'.repeat(2 ** 20);
@@ -38,11 +40,15 @@ export function keys(scale: number): Scenario {
   const keysOfTxn = (txn: number): string[] =>
     times(PUTS_A_TXN, (at) => keyOf((txn * PUTS_A_TXN + at) % count));
   const list = (client: Client, turn: number) => client.etcd(RPC.range, nearlyAll(turn));
+  const watching = new WeakSet<Client>();
   return {
     contents: `${countText(count)} keys`,
     doors: [],
     peer: 'etcd',
-    fill: (client) => inParallel(txns, 16, (txn) => putMany(client, keysOfTxn(txn))),
+    async fill(client) {
+      await client.etcd(RPC.leaseGrant, { ID: LEASE, TTL: 3_600 });
+      await inParallel(txns, 16, (txn) => putMany(client, keysOfTxn(txn)));
+    },
     read: (client) => client.etcd(RPC.range, { key: 'quiet' }),
     write: (client) => client.etcd(RPC.put, { key: 'quiet', value: SMALL_VALUE }),
     async lock(client, key) {
@@ -58,7 +64,17 @@ export function keys(scale: number): Scenario {
         return client.etcd(RPC.range, { key: keyOf(first), range_end: keyOf(first + PAGE_KEYS) });
       },
     },
-    everyday: { 'a transaction of 4 puts': (client, turn) => putMany(client, keysOfTxn(turn).slice(0, 4)) },
+    everyday: {
+      'a transaction of 4 puts': (client, turn) => putMany(client, keysOfTxn(turn).slice(0, 4)),
+      'a put with a lease': (client, _, loop) =>
+        client.etcd(RPC.put, { key: `leased/${loop}`, lease: LEASE }),
+      'a put with watchers'(client) {
+        if (!watching.has(client))
+          times(10, () => client.etcd(RPC.watch, { create_request: { key: 'watched' } }).catch(() => {}));
+        watching.add(client);
+        return client.etcd(RPC.put, { key: 'watched', value: SMALL_VALUE });
+      },
+    },
     floods: {
       lists: { loops: 50, step: list },
       'equal-lists': { loops: 50, step: (client) => list(client, 0) },
