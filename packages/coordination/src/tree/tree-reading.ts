@@ -28,7 +28,7 @@ export interface TreeReading {
    */
   find(path: string, permissions: number, identities: readonly ZkIdentity[]): ZnodeView | TreeErrorCode;
   /** Names in arbitrary order, without their path. Empty if there is no such znode. */
-  childNames(path: string): Iterable<string>;
+  childNames(path: string): string[];
   /** The same with their paths, which takes far less time. */
   childPaths(path: string): string[];
   /** All znodes below this one. */

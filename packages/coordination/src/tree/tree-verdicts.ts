@@ -8,7 +8,7 @@ import { QUOTAS, type Quotas } from './quotas.ts';
 import type { WriteOrigin, ZnodeLifetime, ZnodeOperation, ZnodeOutcome } from './tree-commands.ts';
 import type { EditMoment, TreeEdits } from './tree-edits.ts';
 import { TREE_ERROR, type TreeErrorCode } from './tree-errors.ts';
-import { PERMISSION } from './znode.ts';
+import { PERMISSION, type ZkIdentity } from './znode.ts';
 import { isValidPath, parentEnd, ROOT, sequenceDigits } from './znode-paths.ts';
 import { LIFETIME, NARROW, type Slot, type ZnodeTable } from './znode-table.ts';
 
@@ -24,7 +24,12 @@ export const NEVER_DELETED: ReadonlySet<string> = new Set([ROOT, SYSTEM, CONFIG,
 const DELETED: ZnodeOutcome = { kind: 'deleted' };
 const CHECKED: ZnodeOutcome = { kind: 'checked' };
 
+/** Checking an entry of an access list takes about as long as storing this many bytes. */
+const ACL_ENTRY_BYTES = 16;
+
 export class TreeVerdicts {
+  /** The size of the znodes that operations have touched. A small write may check and store a large znode. The tree resets it. */
+  touchedBytes = 0;
   private readonly table: ZnodeTable;
   private readonly edits: TreeEdits;
   private readonly quotas: Quotas;
@@ -62,7 +67,7 @@ export class TreeVerdicts {
     if (acl === undefined) return refused('invalidAcl');
     const parent = table.find(operation.path.slice(0, end) || ROOT);
     if (parent === undefined) return refused('noNode');
-    if (!permits(table.acl(parent), PERMISSION.create, identities)) return refused('noPermission');
+    if (!this.permits(parent, PERMISSION.create, identities)) return refused('noPermission');
     const path = isSequential
       ? operation.path + sequenceDigits(table.narrow(parent, NARROW.creations))
       : operation.path;
@@ -86,7 +91,7 @@ export class TreeVerdicts {
     if (end < 0 || path.includes('\0') || NEVER_DELETED.has(path)) return refused('badArguments');
     const parent = table.find(path.slice(0, end) || ROOT);
     if (parent === undefined) return refused('noNode');
-    if (!permits(table.acl(parent), PERMISSION.delete, context.identities)) return refused('noPermission');
+    if (!this.permits(parent, PERMISSION.delete, context.identities)) return refused('noPermission');
     const slot = table.find(path);
     if (slot === undefined) return refused('noNode');
     if (isOtherVersion(version, table.narrow(slot, NARROW.version))) return refused('badVersion');
@@ -109,7 +114,7 @@ export class TreeVerdicts {
     if (!isValidPath(path)) return refused('badArguments');
     const slot = table.find(path);
     if (slot === undefined) return refused('noNode');
-    if (!permits(table.acl(slot), PERMISSION.write, context.identities)) return refused('noPermission');
+    if (!this.permits(slot, PERMISSION.write, context.identities)) return refused('noPermission');
     const more = (data?.length ?? 0) - Math.max(0, table.narrow(slot, NARROW.dataLength));
     if (context.enforcesQuotas && quotas.forbids(path, 0, more)) return refused('quotaExceeded');
     if (isOtherVersion(version, table.narrow(slot, NARROW.version))) return refused('badVersion');
@@ -129,7 +134,7 @@ export class TreeVerdicts {
     if (acl === undefined) return refused('invalidAcl');
     const slot = table.find(path);
     if (slot === undefined) return refused('noNode');
-    if (!permits(table.acl(slot), PERMISSION.admin, identities)) return refused('noPermission');
+    if (!this.permits(slot, PERMISSION.admin, identities)) return refused('noPermission');
     if (isOtherVersion(version, table.narrow(slot, NARROW.aversion))) return refused('badVersion');
     this.edits.setAcl(slot, acl);
     return { kind: 'set', stat: table.stat(slot) };
@@ -140,8 +145,15 @@ export class TreeVerdicts {
     if (!isValidPath(path)) return refused('badArguments');
     const slot = table.find(path);
     if (slot === undefined) return refused('noNode');
-    if (!permits(table.acl(slot), PERMISSION.read, identities)) return refused('noPermission');
+    if (!this.permits(slot, PERMISSION.read, identities)) return refused('noPermission');
     return isOtherVersion(version, table.narrow(slot, NARROW.version)) ? refused('badVersion') : CHECKED;
+  }
+
+  private permits(slot: Slot, permission: number, identities: readonly ZkIdentity[]): boolean {
+    const acl = this.table.acl(slot);
+    this.touchedBytes +=
+      ACL_ENTRY_BYTES * acl.length * identities.length + this.table.narrow(slot, NARROW.dataLength);
+    return permits(acl, permission, identities);
   }
 }
 

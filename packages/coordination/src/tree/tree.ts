@@ -100,16 +100,26 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
 
   apply(entry: EntryInProgress, command: TreeCommand): TreeResult {
     this.isDirty = true;
-    if (command.kind !== 'write') return this.resultOf(this.run(command), entry);
     // The most frequent result is made without a spread.
-    const outcome = this.write(command);
-    return { kind: 'written', outcome, zxid: this.counters.zxid, revision: entry.current };
+    const result: TreeResult =
+      command.kind === 'write'
+        ? { kind: 'written', outcome: this.write(command), zxid: this.counters.zxid, revision: entry.current }
+        : this.resultOf(this.run(command), entry);
+    entry.meter.spend(0, this.verdicts.touchedBytes);
+    this.verdicts.touchedBytes = 0;
+    return result;
   }
 
-  /** A session may have very many ephemeral znodes. */
+  /** A session may have very many ephemeral znodes, and an entry very many commands. */
   applyInSteps(entry: EntryInProgress, command: TreeCommand): Generator<void, TreeResult> | undefined {
-    if (command.kind !== 'closeSession' && command.kind !== 'expireSession') return undefined;
-    return this.endInSteps(entry, command);
+    if (command.kind === 'closeSession' || command.kind === 'expireSession')
+      return this.endInSteps(entry, command);
+    return entry.meter.isSpent ? this.inNextTurn(entry, command) : undefined;
+  }
+
+  private *inNextTurn(entry: EntryInProgress, command: TreeCommand): Generator<void, TreeResult> {
+    yield;
+    return this.apply(entry, command);
   }
 
   private *endInSteps(entry: EntryInProgress, command: EndSessionCommand): Generator<void, TreeResult> {
@@ -324,11 +334,9 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
     return this.table.view(slot);
   }
 
-  *childNames(path: string): Generator<string, void> {
-    const slot = this.table.find(path || ROOT);
-    if (slot === undefined) return;
+  childNames(path: string): string[] {
     const start = path.length <= 1 ? 1 : path.length + 1;
-    for (const child of this.table.children(slot)) yield this.table.path(child).slice(start);
+    return this.childPaths(path).map((child) => child.slice(start));
   }
 
   childPaths(path: string): string[] {

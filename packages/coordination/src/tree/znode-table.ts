@@ -210,15 +210,6 @@ export class ZnodeTable {
     this.bytes -= length;
   }
 
-  *children(slot: Slot): Generator<Slot, void> {
-    let child = this.narrow(slot, NARROW.firstChild);
-    while (child !== NOWHERE) {
-      yield child;
-      child = this.narrow(child, NARROW.nextSibling);
-    }
-  }
-
-  /** Several times faster than through `children`. */
   childPaths(slot: Slot): string[] {
     const paths: string[] = [];
     for (

@@ -113,7 +113,7 @@ export class MachineUnderTest {
     return [...this.backend.scan(TABLE.revisions, {})].length;
   }
 
-  private proposal(commands: readonly Command[], caller: Caller | undefined): Uint8Array {
+  proposal(commands: readonly Command[], caller: Caller | undefined): Uint8Array {
     const sequence = ++this.sequence;
     const body = encodeCommands(commands, caller);
     return encodeEnvelope({ member: MEMBER, incarnation: 1, sequence, oldestPending: sequence, body });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { BackupImage, type Command, type CommandResult, MemoryBackend } from '@synod/coordination';
 import type { TreeCommand, ZnodeOperation } from '../../src/tree/tree-commands.ts';
 import { treeModule } from '../../src/tree/tree-module.ts';
-import { zkSessionId } from '../../src/tree/znode.ts';
+import { OPEN_ACL, zkSessionId } from '../../src/tree/znode.ts';
 import { MachineUnderTest, MEMBER } from '../machine/machine-under-test.ts';
 import { create, remove } from './tree-client.ts';
 
@@ -52,6 +52,17 @@ test('S9 the tree waits for the cluster version', () => {
 test('writes in one entry are answered one by one', () => {
   const results = withSession().run(write(create('/a')), write(create('/none/x')), write(remove('/a')));
   assert.deepEqual(results.map(answer), ['created', 'refused', 'deleted']);
+});
+
+test('AD15 small writes to a large znode take several turns, also in one entry', () => {
+  const subject = withSession();
+  subject.run(write(create('/a', { data: new Uint8Array(600_000) })));
+  const writes = [0, 1, 2, 3, 4, 5].map((version) =>
+    write({ kind: 'setAcl', path: '/a', acl: OPEN_ACL, version }),
+  );
+  let pauses = 0;
+  const results = subject.apply(subject.proposal(writes, undefined), () => pauses++);
+  assert.deepEqual([results.map(answer), pauses], [Array(6).fill('set'), 2]);
 });
 
 test('a full store stops creations but not deletions or sessions, and damaged data stops both', () => {

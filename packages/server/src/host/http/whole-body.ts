@@ -6,6 +6,7 @@ import type { Work } from '../../base/admission/work.ts';
 
 /** The body of a request must be complete within this time. */
 const BODY_TIMEOUT_MS = 60_000;
+const NO_BODY = Buffer.alloc(0);
 
 export interface BodyProblem {
   readonly kind: 'tooLarge' | 'busy' | 'incomplete' | 'late';
@@ -30,8 +31,8 @@ export async function receiveWholeBody(
   if (announced > bytesMax) throw errorOf({ kind: 'tooLarge', message: tooLarge, bytes: announced });
   // A small body has usually come with its head. Then it needs no timer and no listeners.
   await undefined;
-  if (announced > 0 && request.readableLength === announced) {
-    const body: Buffer = request.read();
+  if (request.readableLength === announced && (announced > 0 || request.complete)) {
+    const body: Buffer = request.read() ?? NO_BODY;
     request.resume();
     if (announced > SMALL_BYTES) work.hold(announced);
     return body;

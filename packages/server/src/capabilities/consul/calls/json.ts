@@ -27,6 +27,8 @@ export function toJson(value: unknown, isPretty: boolean): string {
 /** @throws SyntaxError */
 export function fromJson(text: string): unknown {
   if (isTooDeep(text)) throw new SyntaxError(`more than ${JSON_DEPTH_MAX} levels of objects and lists`);
+  // A reviver is many times slower, and every unsafe integer has at least 16 digits.
+  if (!/\d{16}/.test(text)) return JSON.parse(text);
   return parse(text, (_, value, { source }) =>
     typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(source ?? '')
       ? BigInt(source!)

@@ -66,7 +66,7 @@ export class NameWriter {
       this.lists.set(path, list);
       this.gaps.push({ at: this.writer.length, list });
       this.gapBytes += list.bytes;
-    } else REPLIES.children.write(this.writer, { children: [...tree.childNames(path)] });
+    } else REPLIES.children.write(this.writer, { children: tree.childNames(path) });
     return stat;
   }
 

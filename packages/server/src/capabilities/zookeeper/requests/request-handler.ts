@@ -90,7 +90,8 @@ export class RequestHandler {
   private readonly options: RequestHandlerOptions;
   private readonly order = new RequestOrder(() => !this.options.output.isFull);
   private readonly writes: TreeRequests;
-  private readonly underWay = new Set<Work>();
+  /** Oldest first. */
+  private readonly underWay: Work[] = [];
   /** Of the last answer. It never falls. */
   lastZxid: number;
 
@@ -116,7 +117,7 @@ export class RequestHandler {
 
   close(): void {
     this.order.close();
-    for (const work of this.underWay) work.end();
+    for (const work of this.underWay.splice(0)) work.end();
     this.writes.close();
   }
 
@@ -147,15 +148,15 @@ export class RequestHandler {
       isWrite,
       admit: (go) => {
         work = this.options.begin(kindOf(request.opcode));
-        this.underWay.add(work);
+        this.underWay.push(work);
         const { bytes, opcode } = request;
         const operations = opcode === OPCODE.multi ? bytes / BYTES_AN_OPERATION : 1;
         if (!isWrite || work.mayWrite(bytes, operations, go)) work.run(go);
       },
       start: (done) =>
         start(() => {
-          this.underWay.delete(work);
           work.end();
+          while (this.underWay[0]?.isOver) this.underWay.shift();
           done();
         }, work),
     });
