@@ -1,12 +1,25 @@
 /** The filter language of topics, and which policies of queues and topics are accepted. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ApplyMeter } from '@synod/coordination/state/apply-meter.ts';
 import { refuseUnenforced } from '../../../src/capabilities/queues/model/access-policy.ts';
 import { readAttributes } from '../../../src/capabilities/queues/model/queue-attributes.ts';
 import { compileFilter } from '../../../src/capabilities/queues/topics/filter-policy.ts';
 import { withTopicAttributes } from '../../../src/capabilities/queues/topics/topic-attributes.ts';
 
-const filterOf = (policy: unknown) => compileFilter(JSON.stringify(policy), 'MessageBody')!;
+let pauses = 0;
+
+function filterOf(policy: unknown): (fields: unknown) => boolean {
+  const filter = compileFilter(JSON.stringify(policy), 'MessageBody')!;
+  return (fields) => {
+    const meter = new ApplyMeter({ keysATurn: 100, bytesATurn: 10_000 });
+    const steps = filter(fields, meter);
+    for (pauses = 0; ; pauses++, meter.refill()) {
+      const step = steps.next();
+      if (step.done) return step.value;
+    }
+  };
+}
 
 test('each condition takes the values that it should', () => {
   const cases: [condition: unknown, matching: unknown[], others: unknown[]][] = [
@@ -108,4 +121,17 @@ test('a policy may have a byte order mark, and an error of syntax is told with i
     assert.throws(() => read('{"Id":"a",\n}'), /line 2/);
   }
   assert.throws(() => compileFilter('{"a":[1],\n}', 'MessageBody'), /line 2/);
+});
+
+test('AD15 a filter pauses within long lists and between long texts', () => {
+  const numbers = Array.from({ length: 2_000 }, (_, at) => at);
+  for (const [rule, a] of [
+    [[1_999], numbers],
+    [[{ 'anything-but': numbers }], -1],
+    [{ b: [1_999] }, numbers.map((b) => ({ b }))],
+    [[...Array(20).fill({ suffix: 'y' }), { suffix: 'x' }], 'x'.repeat(10_000)],
+  ]) {
+    assert.ok(filterOf({ a: rule })({ a }));
+    assert.ok(pauses >= 19, `${pauses} pauses`);
+  }
 });

@@ -1,6 +1,7 @@
 /** Turns messages into the one command that puts each into all its queues (docs/internals/spec/topics.md). */
 
 import type { AcceptedMessage, PartAddress } from '@synod/coordination/queues/queue-commands.ts';
+import { type ApplyLimits, ApplyMeter } from '@synod/coordination/state/apply-meter.ts';
 import {
   NUMBER_DIGITS,
   type Publish,
@@ -19,12 +20,15 @@ import {
   sequenceNumberOf,
 } from '../model/message-content.ts';
 import { SqsError } from '../model/sqs-error.ts';
+import type { FilterScope } from './filter-policy.ts';
 import type { TopicCall } from './topic-call.ts';
 import { invalidParameter, topicArnOf } from './topic-names.ts';
 import type { DefinedTopic, StoredSubscription } from './topic-registry.ts';
 
 /** Of all copies that one call makes. A group applies them in one turn. */
 const COPIES_BYTES_MAX = 64 * 1024 * 1024;
+/** The values that filters test in one step, and their characters. */
+const MATCHING_STEP: ApplyLimits = { keysATurn: 4_096, bytesATurn: 1024 * 1024 };
 
 export interface TopicMessage extends MessageContent {
   readonly id: Buffer;
@@ -44,7 +48,7 @@ export async function fanOut(
   origin: Origin,
 ): Promise<readonly AcceptedMessage[]> {
   const { broker, settings } = call.member;
-  const matches = messages.map((message) => matching(call, topic, message));
+  const matches = await matching(call, topic, messages);
   const addresses = new Map<StoredSubscription, QueueAddress>();
   for (const subscription of new Set(matches.flat())) {
     const queue = broker.named(subscription.queue);
@@ -115,15 +119,33 @@ export async function commitPublications(
   );
 }
 
-function matching({ topics }: TopicCall, topic: DefinedTopic, message: TopicMessage): StoredSubscription[] {
-  const fields: { MessageBody?: unknown; MessageAttributes?: unknown } = {};
-  return topic.subscriptions.filter((subscription) => {
-    const filter = topics.filterOf(subscription);
-    if (filter === undefined) return true;
-    const { scope } = subscription;
-    fields[scope] ??= scope === 'MessageBody' ? jsonIn(message.body) : fieldsOfAttributes(message.attributes);
-    return filter(fields[scope]);
-  });
+/** Resolves to the subscriptions that take each message. */
+async function matching(
+  { topics, work }: TopicCall,
+  { subscriptions }: DefinedTopic,
+  messages: readonly TopicMessage[],
+): Promise<StoredSubscription[][]> {
+  const meter = new ApplyMeter(MATCHING_STEP);
+  const matches: StoredSubscription[][] = [];
+  for (const { body, attributes } of messages) {
+    const takers: StoredSubscription[] = [];
+    const fields: { MessageBody?: unknown; MessageAttributes?: unknown } = {};
+    const fieldsIn = (scope: FilterScope): unknown => {
+      fields[scope] ??= scope === 'MessageBody' ? jsonIn(body) : fieldsOfAttributes(attributes);
+      return fields[scope];
+    };
+    for (const subscription of subscriptions) {
+      const steps = topics.filterOf(subscription)?.(fieldsIn(subscription.scope), meter);
+      let step = steps?.next();
+      for (; step?.done === false; step = steps?.next()) {
+        await work?.turn();
+        meter.refill();
+      }
+      if (step?.value !== false) takers.push(subscription);
+    }
+    matches.push(takers);
+  }
+  return matches;
 }
 
 /** Filters do not see binary attributes. */

@@ -1,5 +1,6 @@
 /** The filter language of Amazon SNS. A policy is checked once, and becomes a function. */
 import { BlockList, isIP } from 'node:net';
+import type { ApplyMeter } from '@synod/coordination/state/apply-meter.ts';
 import { parseJsonDocument } from '../../../host/json-input.ts';
 import { isRecord } from '../model/parameters.ts';
 import { type SqsError, shown } from '../model/sqs-error.ts';
@@ -7,10 +8,12 @@ import { invalidParameter } from './topic-names.ts';
 
 export type FilterScope = 'MessageAttributes' | 'MessageBody';
 /** Takes the attributes by name, or the parsed body. */
-export type MessageFilter = (fields: unknown) => boolean;
+export type MessageFilter = (fields: unknown, meter: ApplyMeter) => MatchSteps;
+/** Every condition may meet every item of a long list. So a test yields whenever its meter is spent. */
+type MatchSteps = Generator<void, boolean, void>;
 
 /** Takes all the values that a key has. */
-type KeyTest = (values: readonly unknown[]) => boolean;
+type KeyTest = (values: readonly unknown[], meter: ApplyMeter) => MatchSteps;
 type ValueTest = (value: unknown) => boolean;
 
 interface Compiled {
@@ -27,7 +30,10 @@ const WILDCARDS_MAX = 3;
 const TEXT_TESTS: Readonly<Record<string, (operand: string) => (text: string) => boolean>> = {
   prefix: (operand) => (text) => text.startsWith(operand),
   suffix: (operand) => (text) => text.endsWith(operand),
-  'equals-ignore-case': (operand) => (text) => text.toLowerCase() === operand.toLowerCase(),
+  'equals-ignore-case'(operand) {
+    const wanted = operand.toLowerCase();
+    return (text) => text.toLowerCase() === wanted;
+  },
   wildcard: wildcardTest,
   cidr: addressTest,
 };
@@ -49,7 +55,9 @@ export function compileFilter(text: string, scope: FilterScope): MessageFilter |
   const { test, combinations } = compileObject(policy, scope, []);
   if (combinations > COMBINATIONS_MAX)
     throw invalidFilter(`Filter policy is too complex: it has more than ${COMBINATIONS_MAX} combinations`);
-  return (fields) => isRecord(fields) && test(fields);
+  return function* (fields, meter) {
+    return isRecord(fields) && (yield* test(fields, meter));
+  };
 }
 
 /** All keys must match. In a list of objects, they must match in the same one. */
@@ -59,7 +67,10 @@ function compileObject(policy: unknown, scope: FilterScope, path: readonly strin
   if (path.length > DEPTH_MAX) throw invalidFilter(`It is nested more than ${DEPTH_MAX} deep`);
   const parts = pairs.map(([key, rule]) => compileKey(rule, scope, [...path, key]));
   return {
-    test: (fields) => parts.every(({ test }) => test(fields)),
+    *test(fields, meter) {
+      for (const { test } of parts) if (!(yield* test(fields, meter))) return false;
+      return true;
+    },
     combinations: parts.reduce((product, { combinations }) => product * combinations, 1),
   };
 }
@@ -70,7 +81,7 @@ function compileKey(rule: unknown, scope: FilterScope, path: readonly string[]):
     if (rule.length < 2) throw invalidFilter('$or needs at least two objects');
     const branches = rule.map((branch) => compileObject(branch, scope, path));
     return {
-      test: (fields) => branches.some(({ test }) => test(fields)),
+      test: (fields, meter) => anyPasses(branches, meter, ({ test }) => test(fields, meter)),
       combinations: branches.reduce((sum, { combinations }) => sum + combinations, 0),
     };
   }
@@ -78,19 +89,34 @@ function compileKey(rule: unknown, scope: FilterScope, path: readonly string[]):
     if (scope === 'MessageAttributes')
       throw invalidFilter('Filter policy scope MessageAttributes does not support nested filter policy');
     const { test, combinations } = compileObject(rule, scope, path);
-    const testInside: KeyTest = (values) => (values.length === 0 ? test(undefined) : values.some(test));
-    return { test: (fields) => testInside(valuesAt(fields, key)), combinations };
+    const testInside: MessageFilter = (fields, meter) => {
+      const values = valuesAt(fields, key, meter);
+      return anyPasses(values.length === 0 ? [undefined] : values, meter, (value) => test(value, meter));
+    };
+    return { test: testInside, combinations };
   }
   if (!Array.isArray(rule)) throw invalidFilter(`"${shown(key)}" must be an object or an array`);
   if (rule.length === 0) throw invalidFilter('Empty arrays are not allowed');
   const tests = rule.map(compileCondition);
   return {
-    test(fields) {
-      const leaves = valuesAt(fields, key).filter((value) => !isRecord(value));
-      return tests.some((test) => test(leaves));
+    test(fields, meter) {
+      const leaves = valuesAt(fields, key, meter).filter((value) => !isRecord(value));
+      return anyPasses(tests, meter, (test) => test(leaves, meter));
     },
     combinations: rule.length * path.filter((name) => name !== '$or').length,
   };
+}
+
+function* anyPasses<Item>(
+  items: readonly Item[],
+  meter: ApplyMeter,
+  test: (item: Item) => MatchSteps,
+): MatchSteps {
+  for (const item of items) {
+    if (meter.spend(1)) yield;
+    if (yield* test(item)) return true;
+  }
+  return false;
 }
 
 /** A message may have a key `$or`, whose rule is then a list of conditions. */
@@ -101,29 +127,49 @@ function isBranch(item: unknown): boolean {
 }
 
 /** A list stands for its items, and a dot in a key may stand for nesting. */
-function valuesAt(fields: unknown, key: string): unknown[] {
+function valuesAt(fields: unknown, key: string, meter: ApplyMeter): unknown[] {
   if (!isRecord(fields)) return [];
-  if (Object.hasOwn(fields, key)) return [fields[key]].flat(DEPTH_MAX);
+  if (Object.hasOwn(fields, key)) {
+    const value = fields[key];
+    const values = Array.isArray(value) ? value.flat(DEPTH_MAX - 1) : [value];
+    meter.spend(values.length);
+    return values;
+  }
   const dot = key.indexOf('.');
   if (dot < 0) return [];
-  return valuesAt(fields, key.slice(0, dot)).flatMap((inner) => valuesAt(inner, key.slice(dot + 1)));
+  const rest = key.slice(dot + 1);
+  return valuesAt(fields, key.slice(0, dot), meter).flatMap((inner) => valuesAt(inner, rest, meter));
 }
 
 function compileCondition(condition: unknown): KeyTest {
-  if (typeof condition !== 'object' || condition === null) return (values) => values.includes(condition);
+  if (typeof condition !== 'object' || condition === null) return someValue([(value) => value === condition]);
   const [operator, operand] = onlyPairOf(condition);
   if (operator === 'exists') {
     if (typeof operand !== 'boolean')
       throw invalidFilter('exists match pattern must be either true or false');
-    return (values) => values.length > 0 === operand;
+    const exists = someValue([() => true]);
+    return function* (values, meter) {
+      return (yield* exists(values, meter)) === operand;
+    };
   }
-  const test = valueTestOf(operator, operand);
-  return (values) => values.some(test);
+  if (operator === 'anything-but') return someValue(exclusionTests(operand));
+  return someValue([operator === 'numeric' ? numericTest(operand) : textTest(operator, operand)]);
 }
 
-function valueTestOf(operator: string, operand: unknown): ValueTest {
-  if (operator === 'numeric') return numericTest(operand);
-  return operator === 'anything-but' ? exclusionTest(operand) : textTest(operator, operand);
+/** One of the values must pass all the tests. */
+function someValue(tests: readonly ValueTest[]): KeyTest {
+  return function* (values, meter) {
+    for (const value of values) {
+      let passes = true;
+      for (const test of tests) {
+        if (meter.spend(1, typeof value === 'string' ? value.length : 0)) yield;
+        passes = test(value);
+        if (!passes) break;
+      }
+      if (passes) return true;
+    }
+    return false;
+  };
 }
 
 function textTest(operator: string, operand: unknown): ValueTest {
@@ -134,7 +180,7 @@ function textTest(operator: string, operand: unknown): ValueTest {
   return (value) => typeof value === 'string' && test(value);
 }
 
-function exclusionTest(operand: unknown): ValueTest {
+function exclusionTests(operand: unknown): ValueTest[] {
   const [operator, given] = isRecord(operand) ? onlyPairOf(operand) : [undefined, operand];
   const tests = [given].flat().map((item): ValueTest => {
     if (operator !== undefined) return textTest(operator, item);
@@ -142,7 +188,7 @@ function exclusionTest(operand: unknown): ValueTest {
     throw invalidFilter('anything-but takes strings, numbers, or an object such as {"prefix":"a"}');
   });
   if (tests.length === 0) throw invalidFilter('Empty arrays are not allowed');
-  return (value) => !tests.some((test) => test(value));
+  return tests.map((test) => (value) => !test(value));
 }
 
 function numericTest(operand: unknown): ValueTest {
