@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { FileRefusalCode } from '@synod/coordination/files/model/file-refusal.ts';
 import { EMPTY_ETAG, type ListedVersion } from '@synod/coordination/files/model/file-values.ts';
 import { DAY_MS, PART_BYTES_MIN, UNNAMED_MS } from '@synod/coordination/files/model/limits.ts';
+import { UNMETERED } from '@synod/coordination/state/apply-meter.ts';
 import { drawChange, drawListing, drawPlace, SIMULATED_BUCKETS } from '../../src/files/drawn-changes.ts';
 import { describeEntry, type KnownChange, ReferenceNames } from '../../src/files/reference-names.ts';
 import { SeededRandom } from '../../src/random/seeded-random.ts';
@@ -288,4 +289,27 @@ test('the token of a move counts for 15 minutes, however many other moves come, 
   for (let number = 0; number < 600; number++) assert.equal(move(number).file, undefined);
   files.pass(30 * 60_000);
   assert.equal(files.state.store.tables.recentMoves.first(), undefined);
+});
+
+test('AD15 a deep key finds the locks above it without reading a row for each folder', (t) => {
+  const files = new LoneState();
+  const lock = { bucket, user: 'ann', owner: '', isExclusive: false, isDeep: true, durationMs: 1000 };
+  for (const key of ['d/a', 'e/a']) files.put(key);
+  for (const key of ['d/', 'd/a', 'e/a']) files.change('lock', { ...lock, key, token: key });
+  const reads = t.mock.method(files.state.store.tables.locks, 'get');
+  const deep = ['c', 'd', 'e'].map((top) => ({ key: top + '/b'.repeat(490) }));
+  const outcomes = files.change('remove', { bucket, files: deep }).map(({ outcome }) => outcome);
+  assert.deepEqual(outcomes, ['absent', 'locked', 'absent']);
+  assert.ok(reads.mock.callCount() < 50, `${reads.mock.callCount()} reads`);
+});
+
+test('AD15 a change of a deep key counts for more of its turn', (t) => {
+  const files = new LoneState();
+  const { mock } = t.mock.method(UNMETERED, 'spend');
+  const [flat, deep] = ['a', `${'b/'.repeat(490)}a`].map((key) => {
+    mock.resetCalls();
+    files.put(key);
+    return mock.calls.reduce((keys, call) => keys + call.arguments[0], 0);
+  });
+  assert.ok(deep! > 10 * flat!, `${deep} and ${flat}`);
 });

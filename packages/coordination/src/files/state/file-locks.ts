@@ -21,10 +21,17 @@ export class FileLocks {
   }
 
   covering(now: BucketNow, key: ByteText): FileLock[] {
+    // A key may have 500 folders above it. Only those that begin the nearest locked name can have a lock.
+    const [nearest] = this.tables.locks.some(numberKey(now.bucket.id), {
+      to: `${key}\0`,
+      reverse: true,
+      limit: 1,
+    });
+    if (nearest === undefined) return [];
     const locks = this.on(now, key);
     for (let folder = key; folder !== ''; ) {
       folder = parentOf(folder);
-      locks.push(...this.on(now, folder).filter(({ isDeep }) => isDeep));
+      if (nearest[0].startsWith(folder)) locks.push(...this.on(now, folder).filter(({ isDeep }) => isDeep));
     }
     return locks;
   }

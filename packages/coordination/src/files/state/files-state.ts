@@ -54,6 +54,8 @@ type Answerers = {
 
 /** A step writes several rows, so the meter counts it as this many keys. */
 const KEYS_A_STEP = 8;
+/** A key may have 500 folders above it. So this many lookups of names count as a further step. */
+const LOOKUPS_A_STEP = 16;
 
 export class FilesState implements ModuleState<FilesCommand, FilesResult> {
   readonly store: FileStoreParts;
@@ -96,15 +98,23 @@ export class FilesState implements ModuleState<FilesCommand, FilesResult> {
     { index, current, meter }: Pick<EntryInProgress, 'index' | 'current' | 'meter'>,
     { kind, input, nowMs }: FilesCommand<Kind>,
   ): Generator<void, FilesResult> {
-    meter.spend(KEYS_A_STEP);
+    const { tree } = this.store;
+    const spend = (steps: number): boolean => {
+      const deepSteps = Math.floor(tree.lookups / LOOKUPS_A_STEP);
+      tree.lookups = 0;
+      return meter.spend(KEYS_A_STEP * (steps + deepSteps));
+    };
+    tree.lookups = 0;
+    spend(1);
     try {
       this.store.events.begin(kind, input);
       let output: unknown = this.changers[kind](input, { revision: index, nowMs });
       if (isSteps(output)) {
         let step = output.next();
-        for (; !step.done; step = output.next()) if (meter.spend(KEYS_A_STEP)) yield;
+        for (; !step.done; step = output.next()) if (spend(1)) yield;
         output = step.value;
       }
+      spend(0);
       this.store.tables.counters.put('revision', index);
       return { kind: 'filesChanged', output, revision: current };
     } catch (refusal) {

@@ -60,6 +60,8 @@ export function parentOf(key: ByteText): ByteText {
 }
 
 export class NameTree {
+  /** The names that were looked up. Whoever measures work resets it. */
+  lookups = 0;
   private readonly tables: FileTables;
   private readonly parts: FileParts;
 
@@ -115,6 +117,7 @@ export class NameTree {
   }
 
   child(folder: number, name: ByteText, at?: number): NameRow | undefined {
+    this.lookups++;
     const row = this.tables.names.get(numberKey(folder) + name);
     if (at === undefined || (row !== undefined && row.since <= at)) return row;
     const past = this.tables.history.first(numberKey(folder) + endedKey(name), numberKey(at + 1))?.[1];
