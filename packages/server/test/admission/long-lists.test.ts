@@ -71,6 +71,23 @@ test("Consul's lists of keys are whole, also as pretty JSON and in a transaction
   });
 });
 
+test('AD15 a transaction of Consul that reads large values is answered in steps, also if it writes', async (t) => {
+  await consul.json('PUT /v1/kv/wide', { body: 'w'.repeat(100_000) });
+  const [KV] = (await consul.json('/v1/kv/wide')) as unknown[];
+  const gets = Array(3).fill({ KV: { Verb: 'get', Key: 'wide' } });
+  const [reading, writing] = [gets, [...gets, { KV: { Verb: 'delete', Key: 'none' } }]].map((all) => ({
+    body: JSON.stringify(all),
+  }));
+  for (const request of [reading, writing])
+    assert.deepEqual(await consul.json('PUT /v1/txn', request), {
+      Results: Array(3).fill({ KV }),
+      Errors: null,
+    });
+  t.mock.method(Work.prototype, 'built', () => Promise.reject(BUSY));
+  assert.equal((await consul.send('PUT /v1/txn', reading)).status, 429);
+  assert.match((await consul.send('PUT /v1/txn', writing)).text, /has taken effect/);
+});
+
 test('watchers of a long service all get the change that woke them', async () => {
   const instance = (ID: string) => ({ Service: { Verb: 'set', Node: 'n', Service: { ID, Service: 'web' } } });
   await transact([

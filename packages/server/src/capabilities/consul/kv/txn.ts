@@ -1,7 +1,7 @@
 /** PUT /v1/txn: several operations on keys, nodes, services and checks, all or none. */
 
 import type { KeySpan } from '@synod/coordination';
-import { type BatchOperation, type BatchRefusal, type KeyRecord, NO_SESSION } from '@synod/coordination';
+import { type BatchOperation, type BatchRefusal, NO_SESSION } from '@synod/coordination';
 import {
   isLongSpan,
   PageFailure,
@@ -9,6 +9,7 @@ import {
   pagesOfMember,
 } from '@synod/coordination/recipes/range-reading.ts';
 import { PART_BYTES } from '../../../base/admission/limits.ts';
+import { WorkRefusal } from '../../../base/admission/work-refusal.ts';
 import { type ConsulAnswer, json } from '../calls/answer.ts';
 import type { ConsulCall } from '../calls/consul-call.ts';
 import { badRequest, ConsulError } from '../calls/consul-error.ts';
@@ -66,41 +67,53 @@ export class Transactions {
     });
     const errors = errorsIn(verdicts);
     if (errors.length > 0) return conflict(errors);
-    if (long !== undefined) {
-      const begin = () => this.withTrees(call, given, verdicts, long.revision);
-      return await longJson(call, { begin, around: ['{"Results":', ',"Errors":null}'] }).catch((error) => {
-        throw error instanceof PageFailure ? call.work.refuse() : error;
+    const revision = long?.revision ?? call.service.revision;
+    const index = isRead ? { index: revision } : {};
+    if (long === undefined && readBytes(ofKeys, outcomes) <= PART_BYTES)
+      return json({ Results: verdicts.flatMap((results) => [...results]), Errors: null }, index);
+    const begin = () => this.inSteps(call, verdicts, long === undefined ? [] : given, revision);
+    try {
+      const { index: _, ...answer } = await longJson(call, {
+        begin,
+        around: ['{"Results":', ',"Errors":null}'],
       });
+      return { ...answer, ...index };
+    } catch (error) {
+      if (!isRead && error instanceof WorkRefusal)
+        throw new ConsulError(
+          500,
+          `the transaction has taken effect, but its results cannot be sent: ${error.message}`,
+        );
+      throw error instanceof PageFailure ? call.work.refuse() : error;
     }
-    return json({ Results: verdicts.flat(), Errors: null }, isRead ? { index: call.service.revision } : {});
   }
 
-  private *withTrees(
+  /** @param unread the operations, if their trees are still to be read */
+  private *inSteps(
     { service }: ConsulCall,
-    given: readonly (Translated | CatalogueVerb)[],
-    results: readonly (string | readonly unknown[])[],
+    results: readonly Iterable<unknown>[],
+    unread: readonly (Translated | CatalogueVerb)[],
     index: number,
   ): ListSteps {
     const pages = new PageReader(pagesOfMember(service), index, PART_BYTES);
-    for (const [at, one] of given.entries()) {
-      yield* results[at]!;
-      for (const span of treeOf(one))
+    for (const [at, known] of results.entries()) {
+      yield* known;
+      for (const span of treeOf(unread[at]))
         for (const { records } of pages.all(span, { recordsMax: RECORDS_A_STEP })) {
-          yield* this.resultsOf({ kind: 'done', records }, one as Translated);
+          yield* this.resultsOf({ kind: 'done', records }, unread[at] as Translated);
           yield;
         }
     }
     return { index, hasHidden: false };
   }
 
-  private resultsOf(outcome: KvOutcome, { verb, name }: Translated): unknown[] {
-    if (outcome.kind !== 'done') return [];
-    if (verb === 'get-or-empty' && outcome.records.length === 0) return [{ KV: emptyPair(name) }];
-    const hasValue = verb === 'get' || verb === 'get-tree' || verb === 'get-or-empty';
-    return outcome.records.flatMap((record: KeyRecord) => {
+  private *resultsOf(outcome: KvOutcome, { verb, name }: Translated): Generator<unknown, void> {
+    if (outcome.kind !== 'done') return;
+    if (verb === 'get-or-empty' && outcome.records.length === 0) yield { KV: emptyPair(name) };
+    for (const record of outcome.records) {
       const shown = this.names.nameOf(record.key);
-      return shown === undefined ? [] : [{ KV: kvPair(shown, record, hasValue) }];
-    });
+      if (shown !== undefined) yield { KV: kvPair(shown, record, verb.startsWith('get')) };
+    }
   }
 
   /** @throws ConsulError */
@@ -235,8 +248,17 @@ function refusalText(why: BatchRefusal, { verb, session, index }: Translated, na
   }
 }
 
-function treeOf(one: Translated | CatalogueVerb): readonly KeySpan[] {
-  return one.subject === 'KV' && typeof one.operation !== 'string' && one.operation.kind === 'getAll'
+/** Of the values that the answer will have. */
+function readBytes(operations: readonly Translated[], outcomes: readonly KvOutcome[]): number {
+  return outcomes
+    .flatMap((outcome, at) =>
+      outcome.kind === 'done' && operations[at]!.verb.startsWith('get') ? outcome.records : [],
+    )
+    .reduce((bytes, { value }) => bytes + value.length, 0);
+}
+
+function treeOf(one: Translated | CatalogueVerb | undefined): readonly KeySpan[] {
+  return one?.subject === 'KV' && typeof one.operation !== 'string' && one.operation.kind === 'getAll'
     ? one.operation.spans
     : [];
 }
