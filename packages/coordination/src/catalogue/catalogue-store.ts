@@ -47,7 +47,7 @@ export const serviceTopic = (name: string): string => `service ${plain(name)}`;
 
 /** The group of the records with an address. All spellings of an IPv6 address have the same one. */
 export function addressGroup(address: string): string {
-  return `at ${address.includes(':') ? addressBytes(address.replace(/%.*$/, '')) : address}`;
+  return `at ${address.includes(':') ? addressBytes(address.split('%', 1)[0]!) : address}`;
 }
 
 export class CatalogueStore {

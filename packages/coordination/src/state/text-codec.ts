@@ -7,9 +7,16 @@ export function writeText(writer: ByteWriter, text: string): void {
   for (let i = 0; i < text.length; i++) writer.varint(text.charCodeAt(i));
 }
 
+/** V8 keeps a node of 32 bytes for each piece that is appended to a text. So the pieces are long. */
+const PIECE_UNITS = 1_024;
+
 export function readText(reader: ByteReader): string {
   let text = '';
-  for (let count = reader.varint(); count > 0; count--) text += String.fromCharCode(reader.varint());
+  for (let left = reader.varint(); left > 0; left -= PIECE_UNITS) {
+    const units = new Array<number>(Math.min(left, PIECE_UNITS));
+    for (let at = 0; at < units.length; at++) units[at] = reader.varint();
+    text += String.fromCharCode(...units);
+  }
   return text;
 }
 

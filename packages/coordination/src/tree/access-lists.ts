@@ -14,13 +14,23 @@ export interface AclAuthor {
 /** Whether somebody with these identities has one of the permissions. */
 export function permits(acl: Acl, permissions: number, identities: readonly ZkIdentity[]): boolean {
   if (acl === OPEN_ACL) return true;
-  return (
-    acl.some(
-      (entry) =>
-        (entry.permissions & permissions) !== 0 &&
-        (isEverybody(entry) || identities.some((identity) => matches(entry, identity))),
-    ) || identities.some(({ scheme }) => scheme === 'super')
-  );
+  if ((grantedBy(acl, EVERYBODY) & permissions) !== 0) return true;
+  return identities.some((one) => one.scheme === 'super' || (grantedBy(acl, one) & permissions) !== 0);
+}
+
+const EVERYBODY: ZkIdentity = { scheme: 'world', id: 'anyone' };
+/** A longer list remembers what it grants, because one multi may check it thousands of times. */
+const SHORT_ACL_ENTRIES = 64;
+const grants = new WeakMap<Acl, WeakMap<ZkIdentity, number>>();
+
+function grantedBy(acl: Acl, identity: ZkIdentity): number {
+  const scan = (): number =>
+    acl.reduce((all, entry) => (matches(entry, identity) ? all | entry.permissions : all), 0);
+  if (acl.length <= SHORT_ACL_ENTRIES) return scan();
+  const known = grants.get(acl) ?? new WeakMap<ZkIdentity, number>();
+  const granted = known.get(identity) ?? scan();
+  grants.set(acl, known.set(identity, granted));
+  return granted;
 }
 
 /**
@@ -109,8 +119,12 @@ function isWithin(address: string, span: string): boolean {
   return true;
 }
 
+/** No text above this length is an address. */
+const ADDRESS_LENGTH_MAX = 64;
+
 /** The 4 or 16 bytes of an address. */
 export function addressBytes(address: string): number[] | undefined {
+  if (address.length > ADDRESS_LENGTH_MAX) return undefined;
   return address.includes(':') ? bytesOfV6(address) : bytesOfV4(address);
 }
 

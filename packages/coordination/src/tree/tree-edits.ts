@@ -130,17 +130,20 @@ export class TreeEdits {
   settle(zxid: number, tell: ((change: TreeChange) => void) | undefined): void {
     const { edits } = this;
     this.edits = [];
+    // A multi may change one large znode thousands of times.
+    const saved = edits.length > 1 ? new Set<Slot>() : undefined;
     for (const edit of edits) {
       if (tell !== undefined) this.tellOf(edit, zxid, tell);
-      this.save(edit);
+      if (edit.kind !== 'deleted' && saved?.has(edit.slot) !== true) this.rows.saveZnode(edit.slot);
+      saved?.add(edit.slot);
+      this.finish(edit);
     }
   }
 
-  private save(edit: Edit): void {
+  private finish(edit: Edit): void {
     const { rows, table } = this;
     switch (edit.kind) {
       case 'created':
-        rows.saveZnode(edit.slot);
         rows.childrenChanged(table.narrow(edit.slot, NARROW.parent));
         return;
       case 'deleted':
@@ -150,10 +153,8 @@ export class TreeEdits {
         return;
       case 'dataSet':
         table.freeData(edit.cell, edit.length);
-        rows.saveZnode(edit.slot);
         return;
       case 'aclSet':
-        rows.saveZnode(edit.slot);
         return;
       default:
         unreachable(edit);

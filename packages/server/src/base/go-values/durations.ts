@@ -12,9 +12,12 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   h: 3_600_000,
 };
 
+const LENGTH_MAX = 1_000;
+
 /** Returns milliseconds, or undefined if the text is no duration. */
 export function parseDuration(text: string): number | undefined {
   if (text === '0') return 0;
+  if (text.length > LENGTH_MAX) return undefined;
   const parts = /^\+?((?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/.test(text)
     ? [...text.matchAll(/(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)/g)]
     : [];

@@ -27,7 +27,10 @@ export interface RequestSignature {
 
 const ALGORITHM = 'AWS4-HMAC-SHA256';
 const CREDENTIAL = /^([^/]{1,128})\/((\d{8})\/[^/]{0,64}\/([^/]{1,64})\/aws4_request)$/;
+const FIELD = /(Credential|SignedHeaders|Signature)=([^,\s]*)/g;
 const TIME = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/;
+/** Each signed name copies its header. Thousands of repeats would make a small request take gigabytes. */
+const REPEATED_NAMES_MAX = 4;
 const URL_LIFETIME_MS_MAX = 7 * 24 * 60 * 60 * 1000;
 
 /** Undefined: the request has no complete signature of this version. */
@@ -36,13 +39,14 @@ export function readSignature(request: SignedRequest): RequestSignature | undefi
   const [, keyId, scope = '', date = '', service = ''] =
     CREDENTIAL.exec(fields.get('Credential') ?? '') ?? [];
   const time = fields.get('Date') ?? '';
-  const timeMs = TIME.test(time) ? Date.parse(time.replace(TIME, '$1-$2-$3T$4:$5:$6Z')) : Number.NaN;
+  const timeMs = timeMsOf(time);
   const lifetimeMs = fields.has('Expires') ? Number(fields.get('Expires')) * 1000 : undefined;
   const signedHeaders = fields.get('SignedHeaders')?.split(';') ?? [];
   const hex = fields.get('Signature') ?? '';
   const isTimed = !Number.isNaN(timeMs) && time.startsWith(date) && (lifetimeMs ?? 0) <= URL_LIFETIME_MS_MAX;
   if (keyId === undefined || fields.get('Algorithm') !== ALGORITHM || !isTimed) return undefined;
   if (!signedHeaders.includes('host') || !/^[\da-f]{64}$/.test(hex)) return undefined;
+  if (signedHeaders.length - new Set(signedHeaders).size > REPEATED_NAMES_MAX) return undefined;
   return { keyId, scope, service, time, timeMs, lifetimeMs, signedHeaders, hex };
 }
 
@@ -79,6 +83,18 @@ function sign(key: Buffer, request: SignedRequest, terms: SignatureTerms): Buffe
   return hmac(key, [ALGORITHM, terms.time, terms.scope, digest].join('\n'));
 }
 
+/** The requests of one second have the same time. */
+let lastTime = { text: '', ms: Number.NaN };
+
+function timeMsOf(text: string): number {
+  if (text !== lastTime.text)
+    lastTime = {
+      text,
+      ms: TIME.test(text) ? Date.parse(text.replace(TIME, '$1-$2-$3T$4:$5:$6Z')) : Number.NaN,
+    };
+  return lastTime.ms;
+}
+
 function fieldsOfHeaders({ headers }: SignedRequest): Map<string, string> | undefined {
   const authorization = headers['authorization']?.[0];
   if (authorization === undefined) return undefined;
@@ -86,8 +102,8 @@ function fieldsOfHeaders({ headers }: SignedRequest): Map<string, string> | unde
     ['Algorithm', authorization.split(' ', 1)[0]!],
     ['Date', headers['x-amz-date']?.[0] ?? ''],
   ]);
-  for (const [, name, value] of authorization.matchAll(/(Credential|SignedHeaders|Signature)=([^,\s]*)/g))
-    fields.set(name!, value!);
+  for (let field = FIELD.exec(authorization); field !== null; field = FIELD.exec(authorization))
+    fields.set(field[1]!, field[2]!);
   return fields;
 }
 

@@ -126,11 +126,14 @@ function service(call: ConsulCall): Promise<ConsulAnswer> {
 
 /** `?tag=`, repeatable: an instance must have all of them, in any case. */
 export function tagFilterOf({ query }: ConsulCall): (service: CatalogueService) => boolean {
-  const wanted = query
-    .getAll('tag')
-    .filter((tag) => tag !== '')
-    .map((tag) => tag.toLowerCase());
-  return ({ tags }) => wanted.every((tag) => tags.some((one) => one.toLowerCase() === tag));
+  const wanted = [...new Set(query.getAll('tag').map((tag) => tag.toLowerCase()))].filter(
+    (tag) => tag !== '',
+  );
+  if (wanted.length === 0) return () => true;
+  return ({ tags }) => {
+    const own = new Set(tags.map((tag) => tag.toLowerCase()));
+    return wanted.every((tag) => own.has(tag));
+  };
 }
 
 type NodeView = (node: Json, services: readonly Json[]) => unknown;

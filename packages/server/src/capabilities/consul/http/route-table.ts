@@ -15,6 +15,8 @@ interface PathRoutes {
 export class RouteTable {
   /** By the fixed parts before the first parameter, which begin at the root. */
   private readonly byStart = new Map<string, PathRoutes[]>();
+  /** The longest of those starts. A key may have thousands of parts, and looking up each of its beginnings would take seconds. */
+  private startLengthMax = 0;
 
   constructor(routes: readonly ConsulRoute[]) {
     for (const route of routes) this.add(route);
@@ -40,8 +42,10 @@ export class RouteTable {
 
   private at(path: string): Pick<PathRoutes, 'methods'> & Pick<FoundRoute, 'parameters'> {
     const parts = path.split('/');
-    for (let count = parts.length; count > 0; count--) {
-      const candidates = this.byStart.get(parts.slice(0, count).join('/'));
+    const firstEnd =
+      path.length > this.startLengthMax ? path.lastIndexOf('/', this.startLengthMax) : path.length;
+    for (let end = firstEnd; end > 0; end = path.lastIndexOf('/', end - 1)) {
+      const candidates = this.byStart.get(path.slice(0, end));
       for (const { parts: wanted, methods } of candidates ?? []) {
         const parameters = match(wanted, parts);
         if (parameters !== undefined) return { methods, parameters };
@@ -56,6 +60,7 @@ export class RouteTable {
     const start = parts.slice(0, fixed < 0 ? parts.length : fixed).join('/');
     const candidates = this.byStart.get(start) ?? [];
     this.byStart.set(start, candidates);
+    this.startLengthMax = Math.max(this.startLengthMax, start.length);
     const known = candidates.find(({ parts: other }) => other.join('/') === route.path);
     const found = known ?? { parts, methods: new Map() };
     if (known === undefined) candidates.push(found);

@@ -44,8 +44,8 @@ export class WatchTable<Watcher extends WatchOwner> {
   private readonly byPath = new TextMap<string, Set<Watcher>>();
   /** The kinds of watches of each watcher by path. */
   private readonly byWatcher = new Map<Watcher, TextMap<string, number>>();
-  /** Paths with a recursive watch, counted for each watcher. While it is 0, no parent needs a look. */
-  private recursiveCount = 0;
+  /** How many recursive watches have a path of each length. Parents of other lengths need no look. */
+  private readonly recursiveLengths = new Map<number, number>();
   private total = 0;
 
   /** All watches; one path counts once for each watcher. */
@@ -73,7 +73,7 @@ export class WatchTable<Watcher extends WatchOwner> {
       else watchers.add(watcher);
       this.total++;
     }
-    if ((kinds & ~before & WATCH.recursive) !== 0) this.recursiveCount++;
+    if ((kinds & ~before & WATCH.recursive) !== 0) this.countRecursive(path, 1);
     paths.set(path, before | kinds);
     return true;
   }
@@ -89,7 +89,7 @@ export class WatchTable<Watcher extends WatchOwner> {
     const before = paths?.get(path) ?? 0;
     const removed = before & (kinds === 'any' ? ANY : kinds);
     if (paths === undefined || removed === 0) return false;
-    if ((removed & WATCH.recursive) !== 0) this.recursiveCount--;
+    if ((removed & WATCH.recursive) !== 0) this.countRecursive(path, -1);
     const left = before & ~removed;
     if (left !== 0) {
       paths.set(path, left);
@@ -136,9 +136,9 @@ export class WatchTable<Watcher extends WatchOwner> {
     for (const watcher of this.byPath.get(path) ?? [])
       if (this.has(path, watcher, concerned)) found.push(watcher);
     for (const watcher of found) this.remove(path, watcher, concerned & ONE_SHOT);
-    if (this.recursiveCount === 0 || kind === 'childrenChanged') return found;
+    if (this.recursiveLengths.size === 0 || kind === 'childrenChanged') return found;
     const all = new Set(found);
-    for (const parent of pathsAbove(path))
+    for (const parent of this.watchedAbove(path))
       for (const watcher of this.byPath.get(parent) ?? [])
         if (this.has(parent, watcher, WATCH.recursive)) all.add(watcher);
     return [...all];
@@ -152,16 +152,22 @@ export class WatchTable<Watcher extends WatchOwner> {
   pathsOf(watcher: Watcher): Iterable<string> {
     return this.byWatcher.get(watcher)?.keys() ?? [];
   }
+
+  private countRecursive({ length }: string, change: number): void {
+    const count = (this.recursiveLengths.get(length) ?? 0) + change;
+    if (count === 0) this.recursiveLengths.delete(length);
+    else this.recursiveLengths.set(length, count);
+  }
+
+  /** The paths above this path that may have a recursive watch, nearest first. */
+  private *watchedAbove(path: string): Generator<string> {
+    for (let end = path.length - 1; end > 0; end--)
+      if (path[end] === '/' && this.recursiveLengths.has(end)) yield path.slice(0, end);
+    if (path !== '/') yield '/';
+  }
 }
 
 /** A character may take two bytes. */
 function bytesOf(path: string): number {
   return WATCH_BYTES + 2 * path.length;
-}
-
-/** `/a/b` for `/a/b/c`, then `/a`, then `/`. */
-function* pathsAbove(path: string): Generator<string> {
-  for (let end = path.lastIndexOf('/'); end > 0; end = path.lastIndexOf('/', end - 1))
-    yield path.slice(0, end);
-  if (path !== '/') yield '/';
 }

@@ -21,6 +21,8 @@ export interface CorsRequest {
 }
 
 const METHODS = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE'];
+/** Each is compared with every pattern of every rule. No browser asks for so many. */
+const REQUEST_HEADERS_MAX = 256;
 
 export function readCorsRules(configuration: XmlElement): CorsRule[] {
   const rules = configuration.all('CORSRule');
@@ -32,6 +34,7 @@ export function corsHeaders(
   rules: readonly CorsRule[],
   { origin, method, headers }: CorsRequest,
 ): Map<string, string> | undefined {
+  if (headers.length > REQUEST_HEADERS_MAX) return undefined;
   const rule = rules.find(
     (one) =>
       matchesAny(one.origins, origin) &&
@@ -75,9 +78,8 @@ function readRule(element: XmlElement): CorsRule {
 
 function matchesAny(patterns: readonly string[], text: string): boolean {
   return patterns.some((pattern) => {
-    const [start = '', end] = pattern.split('*');
-    return end === undefined
-      ? text === pattern
-      : text.startsWith(start) && text.slice(start.length).endsWith(end);
+    const star = pattern.indexOf('*');
+    if (star < 0) return text === pattern;
+    return text.startsWith(pattern.slice(0, star)) && text.slice(star).endsWith(pattern.slice(star + 1));
   });
 }

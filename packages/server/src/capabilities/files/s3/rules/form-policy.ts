@@ -68,7 +68,7 @@ function checkField(condition: readonly unknown[], fields: Fields): string {
   const [name, wanted] = [variable.slice(1), String(condition[2])];
   const value = fields.get(name) ?? '';
   // A browser takes the last of several types.
-  const values = name === 'content-type' ? value.split(/\s*,\s*/) : [value];
+  const values = name === 'content-type' ? value.split(',').map((type) => type.trim()) : [value];
   if (operator === 'eq' ? value === wanted : values.every((one) => one.startsWith(wanted))) return name;
   throw violation(`Policy Condition failed: ${JSON.stringify(condition)}`);
 }
