@@ -40,10 +40,17 @@ export class SimpleTokens {
     const token = this.tokens.get(text);
     if (token === undefined) return undefined;
     const nowMs = this.parts.nowMs();
-    this.tokens.delete(text);
-    if (token.deadlineMs <= nowMs) return undefined;
-    token.deadlineMs = nowMs + this.parts.ttlMs;
-    this.tokens.set(text, token);
+    if (token.deadlineMs <= nowMs) {
+      this.tokens.delete(text);
+      return undefined;
+    }
+    const deadlineMs = nowMs + this.parts.ttlMs;
+    // Moving a token to the end is costly, so a busy token moves once in a millisecond.
+    if (Math.floor(deadlineMs) !== Math.floor(token.deadlineMs)) {
+      this.tokens.delete(text);
+      this.tokens.set(text, token);
+    }
+    token.deadlineMs = deadlineMs;
     const authRevision = this.parts.authRevision();
     if (token.caller.authRevision !== authRevision)
       token.caller = { kind: 'user', name: token.user, authRevision };

@@ -38,6 +38,11 @@ export interface LaneJob {
   readonly request: { readonly isOver: boolean } | undefined;
 }
 
+export interface OperationRate {
+  perSecond: number;
+  atMs: number;
+}
+
 /** A user at one address. */
 export class LaneClient extends FairShare<LaneJob> {
   /** With its namespace. */
@@ -49,6 +54,8 @@ export class LaneClient extends FairShare<LaneJob> {
   readonly owner: string;
   /** When one of its writes last had to wait for its window. */
   windowFullMs = Number.NEGATIVE_INFINITY;
+  /** Of its ended requests, while others are active. */
+  readonly rate: OperationRate = { perSecond: 0, atMs: Number.NEGATIVE_INFINITY };
   readonly lanes = new Map<RequestKind, RequestLane>();
 
   constructor(parent: Group, user: string, address: string) {

@@ -2,7 +2,7 @@
  * Gives clients' jobs a budget of time in each turn of the event loop. Consensus has no budget, so it runs in every turn. Jobs
  * beyond the budget wait in their lanes, and take fair turns by the time that they have used.
  */
-import type { LaneClient, LaneJob, Lanes, RequestLane } from './lanes.ts';
+import type { LaneClient, LaneJob, Lanes, OperationRate, RequestLane } from './lanes.ts';
 import {
   ACCEPTING_TURNS_A_MS,
   ACTIVE_MS,
@@ -178,20 +178,15 @@ export class Turns {
   }
 }
 
-interface OperationRate {
-  readonly perSecond: number;
-  readonly atMs: number;
-}
-
 /**
  * Tells whether a thread has several clients, and whether one of them asks for little. Short turns and small write windows protect such a
  * client, and cost the others throughput. If all clients are about equally busy, they would only slow each other down.
  */
 class ActiveClients {
   private lastClient: LaneClient | undefined = undefined;
+  private lastJobMs = 0;
   private severalUntilMs = Number.NEGATIVE_INFINITY;
   private unequalUntilMs = Number.NEGATIVE_INFINITY;
-  private readonly rates = new WeakMap<LaneClient, OperationRate>();
   private busiest: OperationRate | undefined = undefined;
 
   areSeveral(nowMs: number): boolean {
@@ -205,26 +200,29 @@ class ActiveClients {
 
   /** A request may have jobs before its user is known. So a job without a user is no second client, if it has the same address. */
   noteJob(client: LaneClient, nowMs: number): void {
+    // Many jobs in a row tell nothing new.
+    if (client === this.lastClient && nowMs - this.lastJobMs < 1) return;
     const { lastClient = client } = this;
     if (client !== lastClient && client.owner === lastClient.address) return;
     if (client.name !== lastClient.name && client.address !== lastClient.owner)
       this.severalUntilMs = nowMs + ACTIVE_MS;
     this.lastClient = client;
+    this.lastJobMs = nowMs;
     if (this.areSeveral(nowMs) && !this.isBusy(client, nowMs)) this.unequalUntilMs = nowMs + ACTIVE_MS;
   }
 
   /** Only ended requests count. So a client does not become busy because its requests pile up. */
   noteEnd(client: LaneClient | undefined, operations: number, nowMs: number): void {
     if (client === undefined || !this.areSeveral(nowMs)) return;
-    const perSecond = perSecondOf(this.rates.get(client), nowMs) + operations;
-    const rate = { perSecond, atMs: nowMs };
-    this.rates.set(client, rate);
-    if (perSecond > perSecondOf(this.busiest, nowMs)) this.busiest = rate;
+    const { rate } = client;
+    rate.perSecond = perSecondOf(rate, nowMs) + operations;
+    rate.atMs = nowMs;
+    if (rate.perSecond > perSecondOf(this.busiest, nowMs)) this.busiest = rate;
   }
 
   private isBusy(client: LaneClient, nowMs: number): boolean {
     const least = Math.max(BUSY_OPERATIONS_A_SECOND, BUSY_SHARE * perSecondOf(this.busiest, nowMs));
-    return perSecondOf(this.rates.get(client), nowMs) >= least;
+    return perSecondOf(client.rate, nowMs) >= least;
   }
 }
 

@@ -140,7 +140,7 @@ export class Work {
     if (this.isOver || this.isUrgent || this.windowed !== undefined || !windows.applyTo(this.lane))
       return true;
     const weight = bytes + operations * OPERATION_WEIGHT;
-    this.windowed = { lane: this.lane, weight, go: () => this.later(submit) };
+    this.windowed = { lane: this.lane, weight, go: () => this.later(submit), entered: undefined };
     if (windows.enter(this.windowed)) return true;
     this.waitsSinceMs = clock.nowMs();
     return false;

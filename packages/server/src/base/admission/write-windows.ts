@@ -38,14 +38,14 @@ export interface WindowedWrite {
   readonly lane: RequestLane;
   readonly weight: number;
   readonly go: () => void;
+  /** When it was let in, and the weight of the window then. Only the windows write it. */
+  entered: { readonly sinceMs: number; readonly weight: number } | undefined;
 }
 
 interface WriteWindow {
-  /** With the time when each was let in, and the weight of the window then. */
-  readonly underWay: Map<WindowedWrite, { readonly sinceMs: number; readonly weight: number }>;
   /** Of the writes under way, and of the places that rest. */
   weight: number;
-  restingCount: number;
+  placeCount: number;
   /** Oldest first. */
   readonly waiting: WindowedWrite[];
 }
@@ -79,7 +79,7 @@ export class WriteWindows {
     const { owner } = write.lane.client;
     let window = this.windows.get(owner);
     if (window === undefined) {
-      window = { underWay: new Map(), weight: 0, restingCount: 0, waiting: [] };
+      window = { weight: 0, placeCount: 0, waiting: [] };
       this.windows.set(owner, window);
     }
     if (window.waiting.length === 0 && this.takes(window, write, this.clock.nowMs())) return true;
@@ -92,42 +92,37 @@ export class WriteWindows {
   leave(write: WindowedWrite): void {
     const { owner } = write.lane.client;
     const window = this.windows.get(owner)!;
-    const entered = window.underWay.get(write);
+    const { entered } = write;
     if (entered === undefined) {
       this.endWait(window.waiting, window.waiting.indexOf(write));
-      this.free(owner, window, 0);
+      this.letIn(owner, window);
       return;
     }
     const nowMs = this.clock.nowMs();
     const tookMs = nowMs - entered.sinceMs;
     const isFull = window.waiting.length > 0;
-    window.underWay.delete(write);
     if (!isFull && entered.weight <= LIGHT_WEIGHT && nowMs - write.lane.client.windowFullMs > ACTIVE_MS)
       this.noteModest(tookMs, nowMs);
     else if (nowMs - this.modest.lastMs > ACTIVE_MS) this.rest = 0;
     this.resize(write.weight, entered.weight, tookMs);
-    if (!isFull || this.rest === 0) {
-      this.free(owner, window, write.weight);
-      return;
-    }
-    window.restingCount++;
-    const endRest = (): void => {
-      window.restingCount--;
-      this.free(owner, window, write.weight);
+    const free = (): void => {
+      window.placeCount--;
+      window.weight -= write.weight;
+      this.letIn(owner, window);
     };
-    this.clock.setTimeout(endRest, Math.min(this.rest * tookMs, ACTIVE_MS)).unref();
+    if (!isFull || this.rest === 0) free();
+    else this.clock.setTimeout(free, Math.min(this.rest * tookMs, ACTIVE_MS)).unref();
   }
 
-  private free(owner: string, window: WriteWindow, weight: number): void {
+  private letIn(owner: string, window: WriteWindow): void {
     const { waiting } = window;
-    const nowMs = this.clock.nowMs();
-    window.weight -= weight;
     while (waiting.length > 0) {
+      const nowMs = this.clock.nowMs();
       const at = waiting[0]!.lane.isNewestFirst(nowMs) ? waiting.length - 1 : 0;
       if (!this.takes(window, waiting[at]!, nowMs)) break;
       this.endWait(waiting, at).go();
     }
-    if (isEmpty(window)) this.windows.delete(owner);
+    if (window.placeCount === 0) this.windows.delete(owner);
   }
 
   private noteModest(tookMs: number, nowMs: number): void {
@@ -151,10 +146,11 @@ export class WriteWindows {
   }
 
   private takes(window: WriteWindow, write: WindowedWrite, nowMs: number): boolean {
-    const isFull = !isEmpty(window) && window.weight + write.weight > this.weightMax;
+    const isFull = window.placeCount > 0 && window.weight + write.weight > this.weightMax;
     if (isFull && this.limits(write.lane)) return false;
     window.weight += write.weight;
-    window.underWay.set(write, { sinceMs: nowMs, weight: window.weight });
+    window.placeCount++;
+    write.entered = { sinceMs: nowMs, weight: window.weight };
     return true;
   }
 
@@ -171,8 +167,4 @@ export class WriteWindows {
     const resized = this.weightMax + ((fitting - this.weightMax) * ownWeight) / windowWeight;
     this.weightMax = Math.min(Math.max(resized, WINDOW_WEIGHT_MIN), WINDOW_WEIGHT_MAX);
   }
-}
-
-function isEmpty({ underWay, restingCount }: WriteWindow): boolean {
-  return underWay.size + restingCount === 0;
 }
