@@ -161,13 +161,14 @@ export class Upkeep {
     this.committing = { progress: backend.progress, sinceMs: clock.nowMs() };
   }
 
-  private commit(done: () => void, leftBefore = Number.POSITIVE_INFINITY): void {
+  private commit(done: () => void, leftBefore = Number.POSITIVE_INFINITY, steps = 1): void {
     const { machine, clock, failed } = this.parts;
     this.noteProgress();
-    const left = machine.prepareCommit();
-    // Clients may change more between two turns than one turn prepares.
-    if (left > 0 && left < leftBefore) {
-      clock.defer(() => this.stopped || this.commit(done, left));
+    let left = machine.prepareCommit();
+    for (let step = 1; step < steps && left > 0; step++) left = machine.prepareCommit();
+    if (left > 0) {
+      // Clients may change more between two turns than one turn prepares. Then each further turn takes a step more.
+      clock.defer(() => this.stopped || this.commit(done, left, left < leftBefore ? steps : steps + 1));
       return;
     }
     machine.persist((error) => {

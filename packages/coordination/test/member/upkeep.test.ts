@@ -240,11 +240,12 @@ test('S11 the rows of a large deletion outpace the puts, and leave the memory in
   assert.deepEqual([world.left, world.wentAhead], [0, [20, 20, 20, 20]]);
 });
 
-test('a commit is prepared in turns, until nothing is left or clients change more', () => {
-  for (const lefts of [
-    [200, 100, 0],
-    [200, 100, 150],
-  ]) {
+test('a commit is prepared over several turns, in more steps if clients outrun it', () => {
+  for (const [addedATurn, lastTurn] of [
+    [0, 2],
+    [2, 5],
+  ] as const) {
+    let left = 3;
     const jobs: (() => void)[] = [];
     const persistedAt: number[] = [];
     let turn = 0;
@@ -253,7 +254,7 @@ test('a commit is prepared in turns, until nothing is left or clients change mor
         appliedIndex: 1,
         deferRows() {},
         whenSettled() {},
-        prepareCommit: () => lefts[turn],
+        prepareCommit: () => --left,
         persist: () => persistedAt.push(turn),
       },
       backend: { pendingRows: 1, pendingBytes: 0 },
@@ -263,8 +264,9 @@ test('a commit is prepared in turns, until nothing is left or clients change mor
     upkeep.tick();
     for (turn++; jobs.length > 0; turn++) {
       upkeep.tick();
+      left += addedATurn;
       jobs.shift()!();
     }
-    assert.deepEqual(persistedAt, [2]);
+    assert.deepEqual([persistedAt, left], [[lastTurn], 0]);
   }
 });
