@@ -69,7 +69,7 @@ test('dead buffers do not pile up', {
   skip: !process.versions.v8.startsWith('13.') && 'the setting is for V8 13',
 }, async () => {
   const { garbageMib } = await run([]);
-  assert.ok(garbageMib < 64, `${garbageMib} MiB`);
+  assert.ok(garbageMib < 120, `${garbageMib} MiB`);
 });
 
 test('the operator’s settings stay', async () => {

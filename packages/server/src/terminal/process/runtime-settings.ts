@@ -34,7 +34,8 @@ export const MEMBER_RUNTIME: RuntimeSettings = {
     // Otherwise every few megabytes of buffers cause a full collection.
     ...(V8_MAJOR === 13 ? ['--external-memory-accounted-in-global-limit'] : []),
     // V8 lets dead young buffers reach four times this size, by default 128 MiB. Malloc would keep the memory of each such peak.
-    ...(V8_MAJOR === 13 ? ['--scavenger-max-new-space-capacity-mb=4'] : []),
+    // A size of 4 or 8 slows downloads of files by a tenth or more.
+    ...(V8_MAJOR === 13 ? ['--scavenger-max-new-space-capacity-mb=16'] : []),
     // Otherwise each instance of WebAssembly reserves 10 GiB.
     ...(hasLittleAddressSpace ? ['--disable-wasm-trap-handler'] : []),
   ],
