@@ -69,7 +69,8 @@ test('dead buffers do not pile up', {
   skip: !process.versions.v8.startsWith('13.') && 'the setting is for V8 13',
 }, async () => {
   const { garbageMib } = await run([]);
-  assert.ok(garbageMib < 120, `${garbageMib} MiB`);
+  // V8 may free the 64 MiB of one collection as late as the next. Without the setting, all 200 MiB stay.
+  assert.ok(garbageMib < 160, `${garbageMib} MiB`);
 });
 
 test('the operator’s settings stay', async () => {
