@@ -1,10 +1,11 @@
 /** A member's process gives itself its settings, on this version of Node. */
 
 import assert from 'node:assert/strict';
-import { type SpawnOptions, spawn } from 'node:child_process';
+import { execFileSync, type SpawnOptions, spawn } from 'node:child_process';
 import { json, text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { needsLinux } from '@synod/network/test/system-needs.ts';
+import { MEMBER_RUNTIME } from '../../src/terminal/process/runtime-settings.ts';
 
 const PROGRAM = `
   import { pbkdf2 } from 'node:crypto';
@@ -16,15 +17,10 @@ const PROGRAM = `
   let youngMib = 0;
   while (kept.push(Array.from({ length: 100 }, () => new Array(100).fill(1))) < 1000)
     youngMib = Math.max(youngMib, getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space').space_size >> 20);
-  let garbageMib = 0;
-  for (let made = 0; made < 200; made++) {
-    Buffer.allocUnsafeSlow(2 ** 20);
-    garbageMib = Math.max(garbageMib, process.memoryUsage().arrayBuffers >> 20);
-  }
   const words = process.argv.slice(1);
   if (words.includes('busy')) for (let job = 0; job < 6; job++) pbkdf2('', '', 2 ** 31 - 1, 8, 'sha1', () => {});
   await stat('.');
-  const facts = { pid: process.pid, youngMib, garbageMib, words, pool: process.env.UV_THREADPOOL_SIZE };
+  const facts = { pid: process.pid, youngMib, words, pool: process.env.UV_THREADPOOL_SIZE };
   process.stdout.write(JSON.stringify(facts), () => process.kill(process.pid, 'SIGKILL'));
 `;
 
@@ -48,13 +44,7 @@ async function run(words: string[], options: SpawnOptions = {}, before = ':') {
     },
   );
   const [output, complaints] = await Promise.all([json(child.stdout!), text(child.stderr!)]);
-  const facts = output as {
-    pid: number;
-    youngMib: number;
-    garbageMib: number;
-    words: string[];
-    pool?: string;
-  };
+  const facts = output as { pid: number; youngMib: number; words: string[]; pool?: string };
   assert.deepEqual([complaints, facts.pid, facts.words], ['', child.pid, words]);
   return facts;
 }
@@ -65,12 +55,20 @@ test('the heap stays small, and a file does not wait for other work of the pool'
   assert.ok(youngMib < 32, `${youngMib} MiB`);
 });
 
-test('dead buffers do not pile up', {
+test('dead young buffers are collected at 64 MiB', {
   skip: !process.versions.v8.startsWith('13.') && 'the setting is for V8 13',
-}, async () => {
-  const { garbageMib } = await run([]);
-  // V8 may free the 64 MiB of one collection as late as the next. Without the setting, all 200 MiB stay.
-  assert.ok(garbageMib < 160, `${garbageMib} MiB`);
+}, () => {
+  // Marking postpones these collections, and sweeping on another thread postpones their effect.
+  const exact = [
+    '--no-incremental-marking',
+    '--no-concurrent-array-buffer-sweeping',
+    '--initial-old-space-size=1000',
+  ];
+  const peak = `Math.max(...Array.from({ length: 200 }, () => Buffer.allocUnsafeSlow(2 ** 20) && process.memoryUsage().arrayBuffers >> 20))`;
+  assert.equal(
+    Number(execFileSync(process.execPath, [...MEMBER_RUNTIME.flags, ...exact, '-p', peak], { env: {} })),
+    64,
+  );
 });
 
 test('the operator’s settings stay', async () => {
