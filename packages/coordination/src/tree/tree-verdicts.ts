@@ -24,7 +24,7 @@ export const NEVER_DELETED: ReadonlySet<string> = new Set([ROOT, SYSTEM, CONFIG,
 const DELETED: ZnodeOutcome = { kind: 'deleted' };
 const CHECKED: ZnodeOutcome = { kind: 'checked' };
 
-/** Checking an entry of an access list takes about as long as storing this many bytes. */
+/** The meter counts each checked entry of an access list as this many bytes. */
 const ACL_ENTRY_BYTES = 16;
 
 export class TreeVerdicts {

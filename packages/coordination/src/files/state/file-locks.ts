@@ -21,7 +21,7 @@ export class FileLocks {
   }
 
   covering(now: BucketNow, key: ByteText): FileLock[] {
-    // A key may have 500 folders above it. Only those that begin the nearest locked name can have a lock.
+    // A key may have 500 folders above it. A locked folder among them is a prefix of the last locked name up to the key.
     const [nearest] = this.tables.locks.some(numberKey(now.bucket.id), {
       to: `${key}\0`,
       reverse: true,

@@ -200,7 +200,7 @@ class ActiveClients {
 
   /** A request may have jobs before its user is known. So a job without a user is no second client, if it has the same address. */
   noteJob(client: LaneClient, nowMs: number): void {
-    // Many jobs in a row tell nothing new.
+    // A client with many jobs in a row is judged once in a millisecond.
     if (client === this.lastClient && nowMs - this.lastJobMs < 1) return;
     const { lastClient = client } = this;
     if (client !== lastClient && client.owner === lastClient.address) return;
