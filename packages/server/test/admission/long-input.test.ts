@@ -92,5 +92,6 @@ test('AD15 no rule of CORS allows thousands of headers', () => {
   const rule = { origins: ['*'], methods: ['GET'], headers: ['n*'], exposedHeaders: [], ageSecondsMax: 1 };
   const allows = (headers: string[]) =>
     corsHeaders([rule], { origin: 'a', method: 'GET', headers }) !== undefined;
-  assert.deepEqual([NAMES.slice(0, 100), NAMES].map(allows), [true, false]);
+  assert.ok(allows(NAMES.slice(0, 256)));
+  assert.throws(() => allows(NAMES.slice(0, 257)), /at most 256 headers/);
 });

@@ -27,6 +27,8 @@ test('parses durations', () => {
     ['.s', undefined],
     ['5s!', undefined],
     ['1e3s', undefined],
+    ['1s'.repeat(500), 500_000],
+    ['1s'.repeat(501), undefined],
   ];
   for (const [text, milliseconds] of readings) assert.equal(parseDuration(text), milliseconds, text);
 });

@@ -43,7 +43,7 @@ export class SignatureCheck {
       return {
         code: 'unsigned',
         message:
-          'The request needs a Signature Version 4. `synod access-key add USER` makes the credentials for it.',
+          'The request needs a Signature Version 4 that signs each header once. `synod access-key add USER` makes the credentials for it.',
       };
     const accessKey = this.parts.keys.byId.get(signature.keyId);
     if (accessKey === undefined)

@@ -34,7 +34,8 @@ export function corsHeaders(
   rules: readonly CorsRule[],
   { origin, method, headers }: CorsRequest,
 ): Map<string, string> | undefined {
-  if (headers.length > REQUEST_HEADERS_MAX) return undefined;
+  if (headers.length > REQUEST_HEADERS_MAX)
+    throw new S3Error('AccessForbidden', `A preflight may ask for at most ${REQUEST_HEADERS_MAX} headers.`);
   const rule = rules.find(
     (one) =>
       matchesAny(one.origins, origin) &&

@@ -213,12 +213,12 @@ function errorOfUnsigned({ headers, query }: S3Request): Error {
   if (authorization !== undefined)
     return new S3Error(
       'AuthorizationHeaderMalformed',
-      'The request needs x-amz-date, and an Authorization of AWS4-HMAC-SHA256 with Credential, SignedHeaders and Signature.',
+      'The request needs x-amz-date, and an Authorization of AWS4-HMAC-SHA256 with Credential, SignedHeaders and Signature. Sign each header once.',
     );
   if (query.has('X-Amz-Algorithm'))
     return new S3Error(
       'AuthorizationQueryParametersError',
-      'The link is incomplete, or valid for more than seven days.',
+      'The link is incomplete, repeats signed headers, or is valid for more than seven days.',
     );
   return new DoorRefusal(
     'denied',
