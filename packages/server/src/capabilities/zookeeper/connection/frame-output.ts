@@ -20,7 +20,7 @@ export class FrameOutput implements Flushable {
   private writer: JuteWriter | undefined;
   private readonly memory: Admission['memory'];
   private readonly onRoom: () => void;
-  /** Its address has more unread answers than its share of the memory. */
+  /** The last write has left its address above its share of the memory, and is not sent yet. */
   private isOverShare = false;
   /** Undefined while events are sent at once. */
   private heldEvents: JuteWriter | undefined;
@@ -44,7 +44,12 @@ export class FrameOutput implements Flushable {
   }
 
   get isFull(): boolean {
-    return this.isOverShare || this.unreadBytes > UNREAD_BYTES_MAX;
+    if (this.isOverShare || this.unreadBytes > UNREAD_BYTES_MAX) return true;
+    return this.turnBytes > SMALL_BYTES && this.lacksMemory;
+  }
+
+  get lacksMemory(): boolean {
+    return !this.memory.take(this.socket.remoteAddress, 0);
   }
 
   /** @param write writes the record behind the header, and returns the error of the header */
@@ -87,9 +92,10 @@ export class FrameOutput implements Flushable {
   flush(): void {
     const { writer } = this;
     if (writer === undefined) return;
-    const { isFull, socket } = this;
+    const { socket } = this;
+    const isCounted = this.isFull || this.unreadBytes > SMALL_BYTES;
     this.writer = undefined;
-    if (socket.writable && (isFull || writer.length > SMALL_BYTES)) this.writeCounted(writer.copy());
+    if (socket.writable && isCounted) this.writeCounted(writer.copy());
     else if (socket.writable) writeDirectly(socket, writer.copy());
     if (spares.length >= SPARE_WRITERS_MAX || writer.capacityBytes > SPARE_WRITER_BYTES_MAX) return;
     writer.truncate(0);

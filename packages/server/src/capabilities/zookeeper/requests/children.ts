@@ -1,4 +1,4 @@
-/** Reads with lists of children, which may be too long to write in one go. */
+/** Reads whose answers may be large. A list of children may also be too long to write in one go. */
 import type { TreeReading } from '@synod/coordination/tree/tree-reading.ts';
 import { PERMISSION, type ZnodeStat } from '@synod/coordination/tree/znode.ts';
 import type { AnswerPlan, AnswerSteps } from '../../../base/admission/long-answers.ts';
@@ -6,7 +6,7 @@ import { ERROR } from '../records/error-codes.ts';
 import { JuteWriter } from '../records/jute.ts';
 import { REPLIES } from '../records/records.ts';
 import { WATCH } from '../watches/watch-table.ts';
-import type { ReadContext } from './reads.ts';
+import { type ReadContext, writeData } from './reads.ts';
 
 /** Names that are written in one step. */
 export const CHILDREN_A_STEP = 4_096;
@@ -21,6 +21,8 @@ export interface AskedZnode {
 export interface Listing {
   /** The znodes whose children it lists. */
   readonly paths: readonly string[];
+  /** The most bytes of znodes' data that the answer would have now. */
+  dataBytes(context: ReadContext): number;
   /** As a `Read`, but the names may be left to `names`. */
   write(context: ReadContext, names: NameWriter): number;
 }
@@ -44,7 +46,7 @@ export class NameWriter {
   private readonly leavesGaps: boolean;
   private readonly gaps: { readonly at: number; readonly list: ChildList }[] = [];
   private gapBytes = 0;
-  private readonly lists = new Map<string, ChildList>();
+  private lists: Map<string, ChildList> | undefined;
 
   /** Without a writer, it leaves gaps. */
   constructor(writer?: JuteWriter) {
@@ -62,6 +64,7 @@ export class NameWriter {
     if (typeof stat === 'number') return stat;
     if (watch && !watches.add(path, requester, WATCH.child)) return ERROR.quotaExceeded;
     if (this.leavesGaps) {
+      this.lists ??= new Map();
       const list = this.lists.get(path) ?? listOf(tree, path, stat);
       this.lists.set(path, list);
       this.gaps.push({ at: this.writer.length, list });
@@ -92,6 +95,7 @@ export class NameWriter {
 export function childListing(asked: AskedZnode, withStat: boolean): Listing {
   return {
     paths: [asked.path],
+    dataBytes: () => 0,
     write(context, names) {
       const stat = names.children(asked, context);
       if (typeof stat === 'number') return stat;
@@ -99,6 +103,20 @@ export function childListing(asked: AskedZnode, withStat: boolean): Listing {
       return ERROR.ok;
     },
   };
+}
+
+/** getData. */
+export function dataListing(asked: AskedZnode): Listing {
+  return {
+    paths: [],
+    dataBytes: (context) => dataBytesOf(asked, context),
+    write: (context, { writer }) => writeData(asked, context, writer),
+  };
+}
+
+export function dataBytesOf({ path }: AskedZnode, { tree, requester }: ReadContext): number {
+  const found = tree.find(path, PERMISSION.read, requester.identities);
+  return typeof found === 'number' ? 0 : (found.data?.length ?? 0);
 }
 
 /** Those that the client may list. */

@@ -5,7 +5,7 @@ import { ERROR } from '../records/error-codes.ts';
 import { type JuteReader, type JuteWriter, UndecodableRecord } from '../records/jute.ts';
 import { OPCODE } from '../records/opcodes.ts';
 import { MULTI_HEADER, REPLIES, REQUESTS } from '../records/records.ts';
-import type { AskedZnode, Listing } from './children.ts';
+import { type AskedZnode, dataBytesOf, type Listing } from './children.ts';
 import { isOperationOfMulti, type ReadOperation, readOperation, writeOutcome } from './operations.ts';
 import { writeData } from './reads.ts';
 
@@ -69,6 +69,12 @@ export function multiListing(reader: JuteReader): Listing {
   }
   return {
     paths: reads.flatMap(({ opcode, asked }) => (opcode === OPCODE.getChildren ? asked.path : [])),
+    dataBytes(context) {
+      let bytes = 0;
+      for (const { opcode, asked } of reads)
+        if (opcode === OPCODE.getData) bytes += dataBytesOf(asked, context);
+      return Math.min(bytes, MULTI_READ_BYTES_MAX);
+    },
     write(context, names) {
       const { writer } = names;
       const endMax = names.length + MULTI_READ_BYTES_MAX;

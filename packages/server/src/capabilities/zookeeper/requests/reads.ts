@@ -131,7 +131,6 @@ const sync = read(REQUESTS.sync, ({ path }, _, writer) => {
 
 export const READS: ReadonlyMap<number, Read> = new Map<number, Read>([
   [OPCODE.exists, exists],
-  [OPCODE.getData, read(REQUESTS.watch, writeData)],
   [OPCODE.getAcl, getAcl],
   [OPCODE.sync, sync],
   [OPCODE.checkWatches, checkWatches],

@@ -13,9 +13,10 @@ import { hasValidNumbers } from '@synod/coordination/tree/tree-imports.ts';
 import type { TreeReading } from '@synod/coordination/tree/tree-reading.ts';
 import { kindsOf } from '../../../base/admission/admission.ts';
 import type { RequestKind } from '../../../base/admission/lanes.ts';
+import { SMALL_BYTES } from '../../../base/admission/limits.ts';
 import type { Work } from '../../../base/admission/work.ts';
 import { ERROR } from '../records/error-codes.ts';
-import { type JuteReader, type JuteWriter, UndecodableRecord } from '../records/jute.ts';
+import { type JuteReader, JuteWriter, UndecodableRecord } from '../records/jute.ts';
 import { OPCODE } from '../records/opcodes.ts';
 import { REQUESTS } from '../records/records.ts';
 import type { ZooKeeperSettings } from '../settings/settings.ts';
@@ -25,6 +26,7 @@ import {
   CHILDREN_A_STEP,
   childCount,
   childListing,
+  dataListing,
   type Listing,
   NameWriter,
 } from './children.ts';
@@ -40,6 +42,8 @@ import type { TreeAccess, TreeAnswer, TreeRequests } from './tree-access.ts';
 export interface AnswerOutput {
   /** The client must read before it gets more answers. */
   readonly isFull: boolean;
+  /** The client's address has more unread answers than its share of the memory. */
+  readonly lacksMemory: boolean;
   /** @param write writes the record behind the header, and returns the error of the header */
   reply(xid: number, zxid: number, write: (writer: JuteWriter) => number): void;
   /** Keeps events back until `replyInParts`. They are of changes that the answer does not show. */
@@ -128,6 +132,7 @@ export class RequestHandler {
       this.answer(request, () => ERROR.notReadOnly);
     else if (opcode === OPCODE.getChildren || opcode === OPCODE.getChildren2)
       this.list(request, (body) => childListing(REQUESTS.watch.read(body), opcode === OPCODE.getChildren2));
+    else if (opcode === OPCODE.getData) this.list(request, (body) => dataListing(REQUESTS.watch.read(body)));
     else if (read !== undefined) this.read(request, read);
     else if (isSingleWrite(opcode)) this.write(request);
     else if (opcode === OPCODE.multi) this.multi(request);
@@ -170,7 +175,7 @@ export class RequestHandler {
     );
   }
 
-  /** A long list is written in steps. The requests behind it wait until its client has taken it. */
+  /** A long list is written in steps, and large data waits if memory is short. Later requests wait until the client has such an answer. */
   private list(request: ClientRequest, decode: (body: JuteReader) => Listing): void {
     const { tree, watches, requester, settings, output, onAnswered, onEnd } = this.options;
     const listing = valueOrError(() => decode(request.body));
@@ -187,35 +192,42 @@ export class RequestHandler {
         );
       const answer = (state: TreeReading, hasRoom: boolean): void => {
         const context = { tree: state, watches, requester };
-        if (childCount(listing.paths, context) <= CHILDREN_A_STEP) {
-          this.reply(request, state.zxid, (writer) => listing.write(context, new NameWriter(writer)));
-          done();
-        } else if (hasRoom) answerLong(state);
-        else
-          work.reserve(childCount(new Set(listing.paths), context) * CHILD_BYTES).then(
+        const isLong = childCount(listing.paths, context) > CHILDREN_A_STEP;
+        const dataBytes = listing.dataBytes(context);
+        if (hasRoom) answerLarge(state, isLong);
+        else if (isLong || (dataBytes > SMALL_BYTES && output.lacksMemory))
+          work.reserve(dataBytes + childCount(new Set(listing.paths), context) * CHILD_BYTES).then(
             () => work.later(() => read(false, true)),
             () => onEnd('atOnce'),
           );
+        else {
+          this.reply(request, state.zxid, (writer) => listing.write(context, new NameWriter(writer)));
+          done();
+        }
       };
-      const answerLong = (state: TreeReading): void => {
-        const names = new NameWriter();
+      const answerLarge = (state: TreeReading, isLong: boolean): void => {
+        const names = new NameWriter(isLong ? undefined : new JuteWriter());
         const error = listing.write({ tree: state, watches, requester }, names);
         if (error !== ERROR.ok) {
           this.reply(request, state.zxid, () => error);
           done();
           return;
         }
-        const { plan, tail } = names.inSteps();
         this.lastZxid = Math.max(this.lastZxid, state.zxid);
-        output.holdEvents();
-        work.build(plan, (outcome) => {
+        if (isLong) {
+          const { plan, tail } = names.inSteps();
+          output.holdEvents();
           // The protocol has no refusal that clients retry. They do retry after a lost connection.
-          if (outcome instanceof Error) return onEnd('atOnce');
-          work.awaitClient(() => onEnd('atOnce'));
-          output.replyInParts(request.xid, this.lastZxid, [...outcome.parts, tail], () => {
-            onAnswered(request);
-            done();
-          });
+          work.build(plan, (outcome) =>
+            outcome instanceof Error ? onEnd('atOnce') : send([...outcome.parts, tail]),
+          );
+        } else send([names.writer.copy()]);
+      };
+      const send = (parts: readonly Uint8Array[]): void => {
+        work.awaitClient(() => onEnd('atOnce'));
+        output.replyInParts(request.xid, this.lastZxid, parts, () => {
+          onAnswered(request);
+          done();
         });
       };
       read(settings.linearizableReads, false);
