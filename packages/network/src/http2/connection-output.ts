@@ -77,7 +77,8 @@ export class ConnectionOutput {
       this.full.push(this.buffer.subarray(0, this.length));
       this.fullBytes += this.length;
     }
-    this.buffer = Buffer.allocUnsafeSlow(Math.max(this.capacityBytes, bytes));
+    // Four full frames must fit with their headers. Otherwise a quarter of each buffer would stay empty.
+    this.buffer = Buffer.allocUnsafeSlow(Math.max(this.capacityBytes + 4 * FRAME_HEADER_BYTES, bytes));
     this.length = 0;
   }
 

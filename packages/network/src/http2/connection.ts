@@ -5,6 +5,7 @@
  */
 
 import type { Duplex } from 'node:stream';
+import { pace } from '../sockets/crowds.ts';
 import { readDirectly } from '../sockets/direct-io.ts';
 import { type FairTurns, SYSTEM_TURNS } from '../sockets/fair-turns.ts';
 import { AnswerPace } from './answer-pace.ts';
@@ -31,6 +32,10 @@ import { SendScheduler } from './send-scheduler.ts';
 import { type ConnectionRole, encodeSettings, initialPeerSettings, type PeerSettings } from './settings.ts';
 import { Http2Stream, type Http2StreamOwner, ReceiveWindow, type StreamHandler } from './stream.ts';
 import { type StreamEnding, StreamTable } from './stream-table.ts';
+
+/** A connection that ends cancels all its calls. So only a few with this many streams end in one turn. */
+const BUSY_STREAMS = 8;
+const inBusyCrowd = pace(8);
 
 /** What a connection tells its owner. */
 export interface ConnectionHost {
@@ -259,6 +264,11 @@ export class Http2Connection implements Http2StreamOwner {
     stream.handler.onEnd(trailers);
   }
 
+  /** What waits for the peer, in the streams and in the socket. */
+  get unreadBytes(): number {
+    return this.state === 'ended' ? 0 : this.sender.queuedBytes + this.output.unreadBytes;
+  }
+
   /** A server's answer ends the exchange, whatever the client still sends. */
   localSideEnded(stream: Http2Stream): void {
     if (stream.closed) return;
@@ -399,8 +409,12 @@ export class Http2Connection implements Http2StreamOwner {
   }
 
   private socketClosed(): void {
-    this.finish({ kind: 'socketClosed', error: this.socketError }, ERROR_CODE.cancel);
-    if (!this.socket.writableEnded) this.socket.end();
+    const finish = (): void => {
+      this.finish({ kind: 'socketClosed', error: this.socketError }, ERROR_CODE.cancel);
+      if (!this.socket.writableEnded) this.socket.end();
+    };
+    if (this.role === 'client' || this.streams.all().length < BUSY_STREAMS) finish();
+    else inBusyCrowd({ remoteAddress: this.peerAddress }, finish);
   }
 
   private finish(end: ConnectionEnd, streamCode: number): void {

@@ -224,18 +224,18 @@ class Listener implements Http2Listener {
     let excessBytes = -this.limits.listenerQueueBytesMax;
     for (const connection of this.connections) {
       connection.tick();
-      excessBytes += connection.sender.queuedBytes;
+      excessBytes += connection.unreadBytes;
     }
     if (excessBytes > 0) this.closeSlowestReaders(excessBytes);
   }
 
   private closeSlowestReaders(excessBytes: number): void {
-    for (const connection of [...this.connections].sort(
-      (a, b) => b.sender.queuedBytes - a.sender.queuedBytes,
-    )) {
+    for (const connection of [...this.connections].sort((a, b) => b.unreadBytes - a.unreadBytes)) {
       if (excessBytes <= 0) return;
-      excessBytes -= connection.sender.queuedBytes;
+      excessBytes -= connection.unreadBytes;
       connection.fail({ kind: 'limitReached', limit: 'listenerQueueBytesMax' });
+      // The GOAWAY would wait behind the bytes that must be freed.
+      if (connection.output.unreadBytes > 0) connection.destroy();
     }
   }
 

@@ -10,6 +10,8 @@ import { atTurnEnd } from '../timers/turn-end.ts';
 export const TURN_REQUESTS_MAX = 500;
 /** The same for a greedy connection while others are active. */
 export const GREEDY_TURN_REQUESTS = 16;
+/** Requests of all connections in one turn. Beyond them, each connection gets one more. */
+export const CROWDED_TURN_REQUESTS = 2_000;
 /** If other work makes turns long, greedy connections together still get this rate. */
 const GREEDY_REQUESTS_A_MS = 10;
 /** How long a connection counts as greedy, or as active. */
@@ -22,6 +24,8 @@ export class TurnShare {
   /** In the current turn. */
   requests = 0;
   requestsMax = TURN_REQUESTS_MAX;
+  /** The others have filled this turn. That does not make it greedy. */
+  isCrowdedOut = false;
   greedyUntilMs = Number.NEGATIVE_INFINITY;
   readonly onRenewed: () => void;
 
@@ -31,7 +35,7 @@ export class TurnShare {
   }
 
   get isUsedUp(): boolean {
-    return this.requests >= this.requestsMax;
+    return this.isCrowdedOut || this.requests >= this.requestsMax;
   }
 }
 
@@ -39,6 +43,7 @@ export class FairTurns {
   private readonly clock: Pick<TimerClock, 'nowMs' | 'defer'>;
   /** The connections with requests in this turn. */
   private active: TurnShare[] = [];
+  private turnRequests = 0;
   private lastTurnEndedMs = 0;
   /** When a connection that is not greedy last had a request. */
   private modestSeenMs = Number.NEGATIVE_INFINITY;
@@ -52,6 +57,7 @@ export class FairTurns {
   spend(share: TurnShare, requests = 1): void {
     if (share.requests === 0 && this.active.push(share) === 1) this.clock.defer(this.endTurn);
     share.requests += requests;
+    share.isCrowdedOut = ++this.turnRequests > CROWDED_TURN_REQUESTS;
   }
 
   /** Whether another connection, which is not greedy, has had a request lately. */
@@ -64,16 +70,21 @@ export class FairTurns {
     const turnMs = nowMs - this.lastTurnEndedMs;
     this.lastTurnEndedMs = nowMs;
     const usedUp: TurnShare[] = [];
+    const crowdedOut: TurnShare[] = [];
     for (const share of this.active) {
-      if (share.isUsedUp) usedUp.push(share);
+      if (share.requests >= share.requestsMax) usedUp.push(share);
+      else if (share.isCrowdedOut) crowdedOut.push(share);
       else if (nowMs >= share.greedyUntilMs) {
         share.requestsMax = TURN_REQUESTS_MAX;
         this.lastModest = share;
         this.modestSeenMs = nowMs;
       }
       share.requests = 0;
+      share.isCrowdedOut = false;
     }
     this.active = [];
+    this.turnRequests = 0;
+    for (const share of crowdedOut) share.onRenewed();
     for (const share of usedUp) {
       const shortTurn = Math.max(GREEDY_TURN_REQUESTS, (turnMs * GREEDY_REQUESTS_A_MS) / usedUp.length);
       share.requestsMax = this.hasRivals(share) ? Math.min(shortTurn, TURN_REQUESTS_MAX) : TURN_REQUESTS_MAX;

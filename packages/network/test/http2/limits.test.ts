@@ -4,7 +4,7 @@
  */
 
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
+import { describe, it, type TestContext } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { PROBE_PAYLOAD } from '../../src/http2/bandwidth-probe.ts';
 import { ERROR_CODE, FLAG, FRAME, PREFACE, SETTING } from '../../src/http2/frames.ts';
@@ -18,7 +18,8 @@ import {
 } from '../../src/http2/limits.ts';
 import { createHttp2Listener } from '../../src/http2/listener.ts';
 import { OVERHEAD_MICROSECONDS } from '../../src/http2/read-gate.ts';
-import { TURN_REQUESTS_MAX } from '../../src/sockets/fair-turns.ts';
+import { CROWDED_TURN_REQUESTS, TURN_REQUESTS_MAX } from '../../src/sockets/fair-turns.ts';
+import { until } from '../until.ts';
 import {
   data,
   FakeSocket,
@@ -293,6 +294,46 @@ describe('peers that do not read', () => {
 
   it('unreadDataBytesMax: streams whose own window is closed postpone no other answer', () => {
     assert.deepEqual(peerBehind(0).postponed, [false, false]);
+  });
+
+  function crowd(t: TestContext, connections: number, streams: number, answer = Buffer.alloc(0)) {
+    const logs: { events: string[]; dataBytes: number }[] = [];
+    const listener = createHttp2Listener({
+      limits: { listenerQueueBytesMax: 4_000 },
+      onStream(stream) {
+        stream.write(answer);
+        logs.push({ events: [], dataBytes: 0 });
+        return handlerOf(logs.at(-1)!);
+      },
+    });
+    t.after(() => listener.destroy());
+    const requests = Array.from({ length: streams }, (_, at) => request(2 * at + 1));
+    const sockets = Array.from({ length: connections }, () => {
+      const socket = new FakeSocket(1_000);
+      listener.accept(socket);
+      socket.emit('data', Buffer.concat([PREFACE, settingsFrame([]), ...requests]));
+      return socket;
+    });
+    return { listener, sockets, logs };
+  }
+
+  it('the calls of many connections begin and end over several turns', async (t) => {
+    const { sockets, logs } = crowd(t, 100, 50);
+    assert.ok(logs.length <= CROWDED_TURN_REQUESTS + sockets.length);
+    await until(() => logs.length === 5_000);
+    const ended = () => logs.filter(({ events }) => events.length > 0).length;
+    for (const socket of sockets) socket.emit('end');
+    assert.ok(ended() < 1_000);
+    await until(() => ended() === 5_000);
+  });
+
+  it('listenerQueueBytesMax: bytes that wait in a socket count too', async (t) => {
+    const { listener, sockets } = crowd(t, 2, 1, Buffer.alloc(3_000));
+    for (const socket of sockets) socket.stuck = true;
+    await until(() => sockets.every(({ writableLength }) => writableLength > 3_000));
+    listener.tick();
+    listener.tick();
+    assert.equal(sockets.filter(({ destroyed }) => destroyed).length, 1);
   });
 
   it('listenerQueueBytesMax: the connections with the most queued data are closed', (t) => {
