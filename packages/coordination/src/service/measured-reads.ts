@@ -58,13 +58,19 @@ export class MeasuredReads {
   /** Reads a module's state, which is only consistent at rest. */
   ofModule<Answer>(
     linearizable: boolean,
-    completion: Completion<Answer | ServiceFailure>,
+    completion: PacedCompletion<Answer | ServiceFailure>,
     read: () => Answer,
   ): void {
-    if (linearizable) this.atRest(completion, read);
+    const { replica, machine } = this.parts;
+    const answer = (failure?: ReadBarrierFailure): void =>
+      machine.atRest(() => {
+        if (failure === undefined && completion.postpone?.(answer) === true) return;
+        completion.complete(this.refusal(failure) ?? read());
+      });
+    if (linearizable) replica.read(answer);
     else {
-      this.parts.replica.hurry?.();
-      this.parts.machine.atRest(() => completion.complete(this.refusal(undefined) ?? read()));
+      replica.hurry?.();
+      answer();
     }
   }
 

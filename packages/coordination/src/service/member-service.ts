@@ -66,6 +66,7 @@ import type {
   ServiceFailure,
   StateBackup,
   StateHashed,
+  TransactionCompletion,
   WatchStream,
 } from './service-api.ts';
 import type { SpaceGuard } from './space-guard.ts';
@@ -222,7 +223,7 @@ export class MemberService implements CoordinationService {
     module: StateModule<Command, Result, State>,
     linearizable: boolean,
     ask: (state: State) => Answer,
-    completion: Completion<Answer | ServiceFailure>,
+    completion: PacedCompletion<Answer | ServiceFailure>,
   ): void {
     this.reads.ofModule(linearizable, completion, () => ask(this.parts.machine.state(module)));
   }
@@ -274,7 +275,7 @@ export class MemberService implements CoordinationService {
   readTransaction(
     command: TransactionCommand,
     linearizable: boolean,
-    completion: Completion<CommandResult | ServiceFailure>,
+    completion: TransactionCompletion,
     caller?: Caller,
   ): void {
     const { measurements, nowMs } = this.parts;
@@ -286,13 +287,16 @@ export class MemberService implements CoordinationService {
     const complete = (result: CommandResult | ServiceFailure | undefined): void => {
       if (result === undefined) {
         // It is too much work for one turn. Through the log it runs over many turns.
-        this.submit(command, completion, caller);
+        const submit = (): void => this.submit(command, completion, caller);
+        if (completion.admitToLog === undefined) submit();
+        else completion.admitToLog(submit);
         return;
       }
       measurements.commandEnded(command, nowMs() - startedMs, result.kind === 'transaction');
       completion.complete(result);
     };
-    this.ask(keyspaceModule, linearizable, read, { complete });
+    const paced = { complete, postpone: (again: () => void) => completion.postpone?.(again) === true };
+    this.ask(keyspaceModule, linearizable, read, paced);
   }
 
   /** Checks the rights and reads in one turn, so that both see the same state (A4). */

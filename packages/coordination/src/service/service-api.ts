@@ -32,6 +32,11 @@ export interface PacedCompletion<Result> extends Completion<Result> {
   postpone?(read: () => void): boolean;
 }
 
+export interface TransactionCompletion extends PacedCompletion<CommandResult | ServiceFailure> {
+  /** A read that is too long for one turn goes through the log. Calls `submit` when it may enter. */
+  admitToLog?(submit: () => void): void;
+}
+
 /** Why a request did not reach the state machine, or its answer did not come back. */
 export type ServiceErrorCode =
   /** No leader is known. The request had no effect. */
@@ -350,7 +355,7 @@ export interface CoordinationService {
   readTransaction(
     command: TransactionCommand,
     linearizable: boolean,
-    completion: Completion<CommandResult | ServiceFailure>,
+    completion: TransactionCompletion,
     caller?: Caller,
   ): void;
   /** Restarts the TTL of a lease. The leader's lease clock answers. */

@@ -26,6 +26,11 @@ export type CancelReason = 'cancelledByClient' | 'deadlineExceeded';
 
 export interface EndListener {
   end(): void;
+  /**
+   * The call is answered, but the client has not read all of it. `end` follows when it has, or after `giveUp`.
+   * @param bytes of a message that was sent whole
+   */
+  awaitReading?(bytes: number, giveUp: () => void): void;
 }
 
 /** Shared by all calls of a server. */
@@ -167,12 +172,27 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
   }
 
   /** Marks the call as ended: it stops reading and its deadline is removed. */
-  protected end(code: StatusCode): void {
+  protected end(code: StatusCode, messageBytes = 0): void {
+    const { stream, endListener } = this;
     this.over = true;
     this.reader.stop();
     this.context.deadlines.remove(this);
     this.context.callEnded(this as unknown as ServerCall, code);
-    this.endListener?.end();
+    if (code !== STATUS.ok || stream.queuedBytes === 0 || endListener?.awaitReading === undefined) {
+      this.tellEnd();
+      return;
+    }
+    stream.onEmpty = () => this.tellEnd();
+    endListener.awaitReading(messageBytes, () => {
+      stream.reset(ERROR_CODE.enhanceYourCalm);
+      this.tellEnd();
+    });
+  }
+
+  private tellEnd(): void {
+    const { endListener } = this;
+    this.endListener = undefined;
+    endListener?.end();
   }
 
   // ---- the stream's side ----
@@ -196,7 +216,10 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
    * alerts.
    */
   onReset(): void {
-    if (this.over) return;
+    if (this.over) {
+      this.tellEnd();
+      return;
+    }
     this.cancelled = true;
     this.end(STATUS.cancelled);
     this.wasCancelled('cancelledByClient');
@@ -263,7 +286,7 @@ export class GrpcUnaryCall extends Call {
     this.stream.sendHeaders(RESPONSE_HEAD);
     if (bytes.length > ANSWER_BYTES_A_REQUEST) this.stream.spendTurn(bytes.length / ANSWER_BYTES_A_REQUEST);
     this.sendMessage(bytes);
-    this.succeed();
+    this.succeed(bytes.length);
   }
 
   /** Answers with one long message. `sender` decides when each part is written. */
@@ -278,7 +301,7 @@ export class GrpcUnaryCall extends Call {
       whenDrained: (job) => {
         this.onDrain = job;
       },
-      end: () => this.succeed(),
+      end: () => this.succeed(0),
       abort: () => this.breakOff(),
     });
   }
@@ -306,13 +329,13 @@ export class GrpcUnaryCall extends Call {
     if (this.over) return;
     this.stream.sendHeaders(RESPONSE_HEAD);
     this.sendMessageWith(bytesMax, write);
-    this.succeed();
+    this.succeed(bytesMax);
   }
 
   /** Does nothing if the call ended meanwhile, because the peer does not read. */
-  private succeed(): void {
+  private succeed(messageBytes: number): void {
     if (this.over) return;
-    this.end(STATUS.ok);
+    this.end(STATUS.ok, messageBytes);
     this.stream.end(OK_TRAILERS);
   }
 

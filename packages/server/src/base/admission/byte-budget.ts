@@ -4,7 +4,7 @@
  * larger than the budget.
  */
 import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
-import { REVIEW_MS, SMALL_BYTES, STALL_MS_MAX, WAIT_MS_MAX } from './limits.ts';
+import { EXHAUSTING_SHARE, REVIEW_MS, SMALL_BYTES, STALL_MS_MAX, WAIT_MS_MAX } from './limits.ts';
 
 /** The bytes of one request or answer. Only the budget writes them. */
 export interface ByteHolding {
@@ -79,6 +79,11 @@ export class ByteBudget {
     this.give(holding.owner, holding.bytes);
     this.overdrawn = holding;
     return true;
+  }
+
+  /** Whether bytes that could not wait have used up the budget, and this owner has many of them. */
+  isExhaustedBy(owner: string): boolean {
+    return this.sharedBytes > this.bytesMax && this.heldBy(owner) > EXHAUSTING_SHARE * this.bytesMax;
   }
 
   /** For a holding that has no room. Calls one of the two functions, unless the holding is released first. */

@@ -235,9 +235,12 @@ export class Build {
       parts.push(part);
       answers.budget.grow(holding, part.length);
     }
-    const next = (): void => this.soon(this.step);
-    if (step.done === true) this.finish({ head: step.value.head, parts, bytes: lengthOfAll(parts) });
-    else if (holding.bytes > answers.bytesMax) this.finish(answerTooLarge(answers.bytesMax));
+    // A complete answer waits for room too. It keeps its seat meanwhile, so its client cannot pile up answers of one step.
+    const next = (): void =>
+      step.done === true
+        ? this.finish({ head: step.value.head, parts, bytes: lengthOfAll(parts) })
+        : this.soon(this.step);
+    if (step.done !== true && holding.bytes > answers.bytesMax) this.finish(answerTooLarge(answers.bytesMax));
     else if (holding.bytes <= SMALL_BYTES || answers.budget.hasRoom(holding)) next();
     else answers.budget.wait(holding, next, () => this.finish(BUSY));
   };

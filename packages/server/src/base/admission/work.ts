@@ -65,6 +65,11 @@ export class Work {
     return this.parts.turns.leftCount > 0 && this.lane.hasJobs;
   }
 
+  /** Whether its client has more than its share of the memory. */
+  get lacksMemory(): boolean {
+    return !this.parts.budget.take(this.owner, 0);
+  }
+
   /** Runs the job now, or when its turn comes. It is dropped if the request is over by then. */
   run(job: () => void): void {
     if (!this.runNow(job)) this.later(job);
@@ -205,6 +210,23 @@ export class Work {
     budget.stalls.add(this.stall);
   }
 
+  /** For an answer that is complete, and waits in the output of its connection. It counts until the request is over. */
+  awaitReading(bytes: number, giveUp: () => void): void {
+    if (this.isOver) return;
+    this.leaveWindow();
+    // A built answer counts already, and only once for all its readers.
+    if (this.mayKeep(this.reading === undefined ? bytes : 0)) this.awaitClient(giveUp);
+    else giveUp();
+  }
+
+  /** As `hold`, for an answer that could not wait for memory. @returns false if it must be dropped */
+  mayKeep(bytes: number): boolean {
+    this.hold(bytes);
+    if (!this.parts.budget.isExhaustedBy(this.owner)) return true;
+    this.parts.refusals.stalled++;
+    return false;
+  }
+
   /** Calls back once, perhaps before it returns. The answer's memory counts until the request is over, or builds another. */
   build<Head>(plan: AnswerPlan<Head>, done: (outcome: LongAnswer<Head> | Error) => void): void {
     this.stopReading();
@@ -271,7 +293,7 @@ export class Work {
     }
     if (this.stall !== undefined) this.awaitClient(undefined);
     if (this.holding !== undefined) this.parts.budget.release(this.holding);
-    if (this.windowed !== undefined) this.parts.windows.leave(this.windowed);
+    this.leaveWindow();
     this.stopReading();
     if (this.interrupts !== undefined) for (const interrupt of this.interrupts) interrupt(CLIENT_GONE);
   }
@@ -332,6 +354,11 @@ export class Work {
     };
     interrupts.add(end);
     return end;
+  }
+
+  private leaveWindow(): void {
+    if (this.windowed !== undefined) this.parts.windows.leave(this.windowed);
+    this.windowed = undefined;
   }
 
   private stopReading(): void {

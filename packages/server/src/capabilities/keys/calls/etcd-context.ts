@@ -192,8 +192,12 @@ export class EtcdContext {
       this.writeHeader(revision);
       const parts = [this.writer.finish(), ...step.value];
       const bytes = lengthOfAll(parts);
-      work.hold(bytes);
-      call.respondInParts({ parts, bytes, isCutAtFields: false }, work);
+      if (work.mayKeep(bytes)) call.respondInParts({ parts, bytes, isCutAtFields: false }, work);
+      else
+        call.fail(
+          STATUS.resourceExhausted,
+          `the request has taken effect at revision ${revision}, but its records cannot be sent: this client has too many unread answers. Send fewer requests at once`,
+        );
     };
     next();
   }

@@ -33,6 +33,7 @@ abstract class GatewayCall {
   protected readonly exchange: Exchange;
   /** Answered, failed or cancelled: nothing is sent any more. Monotonic. */
   isOver = false;
+  protected endListener: EndListener | undefined;
   private deadline: NodeJS.Timeout | undefined;
 
   constructor(exchange: Exchange) {
@@ -46,6 +47,7 @@ abstract class GatewayCall {
 
   atEnd(listener: EndListener): void {
     const { response } = this.exchange;
+    this.endListener = listener;
     if (response.destroyed) listener.end();
     else response.once('close', () => listener.end());
   }
@@ -102,9 +104,10 @@ export class GatewayUnaryCall extends GatewayCall implements UnaryCall {
 
   respond(message: Uint8Array): void {
     const { response, answer, work } = this.exchange;
-    if (message.length >= LONG_MESSAGE_BYTES)
+    if (message.length >= LONG_MESSAGE_BYTES) {
       this.respondInParts({ parts: [message], bytes: message.length, isCutAtFields: false }, work);
-    else if (!this.isOver) {
+      this.endListener?.awaitReading?.(message.length, () => response.destroy());
+    } else if (!this.isOver) {
       this.finished(STATUS.ok);
       sendWhole(response, 200, HEAD, protobufToJson(answer, message));
     }

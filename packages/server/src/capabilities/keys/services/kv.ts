@@ -8,13 +8,19 @@ import type {
   DeleteRangeResult,
   Failure,
   PutResult,
-  RangeQuery,
   RangeResult,
   Revision,
   TransactionResult,
 } from '@synod/coordination';
 import { revision } from '@synod/coordination';
-import type { Completion, PacedCompletion, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import type {
+  Completion,
+  PacedCompletion,
+  ServiceFailure,
+  TransactionCompletion,
+} from '@synod/coordination/service/service-api.ts';
+import { APPLY_LIMITS } from '@synod/coordination/state/apply-meter.ts';
+import { SMALL_BYTES } from '../../../base/admission/limits.ts';
 import type { Work } from '../../../base/admission/work.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { ServedMethod, UnaryCall } from '../calls/rpc.ts';
@@ -33,7 +39,7 @@ import {
   transactionCommandOf,
   writeTransactionBody,
 } from '../messages/transaction.ts';
-import { answerLongRange } from './long-range.ts';
+import { type AskedRange, answerLongRange } from './long-range.ts';
 import { answerWith, refusesComputed } from './own-call.ts';
 import { openRangeStream } from './range-stream.ts';
 import { answerWithRanges, withoutLongPrevious, withoutLongRanges } from './transaction-ranges.ts';
@@ -67,20 +73,16 @@ function range(context: EtcdContext, call: UnaryCall, caller: Caller | undefined
     return;
   }
   const query = rangeQueryOf(request);
+  const asked = { call, caller, work, query };
   const computed = context.options.ownCalls?.keys;
   if (computed !== undefined && query.span.from.startsWith(computed.prefix)) {
-    answerWith(context, call, computed.range(query, caller), new RangeAnswer(context, call, query));
+    answerWith(context, call, computed.range(query, caller), new RangeAnswer(context, asked));
     return;
   }
   const linearizable = !request.serializable;
   if (query.span.to === undefined)
-    context.service.range(
-      query,
-      linearizable,
-      new RangeAnswer(context, call, query, linearizable ? work : undefined),
-      caller,
-    );
-  else answerLongRange(context, { call, caller, work, query }, linearizable);
+    context.service.range(query, linearizable, new KeyAnswer(context, asked, linearizable), caller);
+  else answerLongRange(context, asked, linearizable);
 }
 
 function put(context: EtcdContext, call: UnaryCall, caller: Caller | undefined, work: Work): void {
@@ -136,7 +138,13 @@ function transaction(context: EtcdContext, call: UnaryCall, caller: Caller | und
   }
   // A transaction with comparisons only asks what holds now, so it is linearizable.
   const isSerializable = ranges.length > 0 && ranges.every(({ serializable }) => serializable);
-  context.service.readTransaction(command, !isSerializable, answer, caller);
+  const pace = new ReadPace(call, work, false);
+  const completion: TransactionCompletion = {
+    postpone: (read) => pace.postpone(read),
+    admitToLog: (submit) => answer.admit(APPLY_LIMITS.bytesATurn, operations.length, submit),
+    complete: (result) => answer.complete(result),
+  };
+  context.service.readTransaction(command, !isSerializable, completion, caller);
 }
 
 /** Answers when compacted revisions cannot be read any more. With `physical`, waits until their space is free, too. */
@@ -161,41 +169,76 @@ function compact(context: EtcdContext, call: UnaryCall, caller: Caller | undefin
   );
 }
 
-class RangeAnswer implements PacedCompletion<RangeResult | Failure | ServiceFailure> {
-  private readonly context: EtcdContext;
+/** A quorum round, a long command or a slow client lets many reads go on at once. So each waits for its turn again. */
+class ReadPace {
   private readonly call: UnaryCall;
-  private readonly query: RangeQuery;
-  /** Undefined once the read has its turn. */
-  private work: Work | undefined;
+  private readonly work: Work;
+  private hasTurn: boolean;
+
+  constructor(call: UnaryCall, work: Work, hasTurn: boolean) {
+    this.call = call;
+    this.work = work;
+    this.hasTurn = hasTurn;
+  }
+
+  postpone(read: () => void): boolean {
+    const { hasTurn } = this;
+    this.hasTurn = false;
+    if (this.call.postpone?.(read) === true) return true;
+    if (hasTurn) return false;
+    this.work.run(() => {
+      this.hasTurn = true;
+      read();
+      this.hasTurn = false;
+    });
+    return true;
+  }
+}
+
+type RangeOutcome = RangeResult | Failure | ServiceFailure;
+
+class RangeAnswer implements Completion<RangeOutcome> {
+  protected readonly context: EtcdContext;
+  protected readonly asked: AskedRange;
   private readonly startedMs = performance.now();
 
-  constructor(context: EtcdContext, call: UnaryCall, query: RangeQuery, work?: Work) {
-    this.work = work;
+  constructor(context: EtcdContext, asked: AskedRange) {
     this.context = context;
-    this.call = call;
-    this.query = query;
+    this.asked = asked;
   }
 
-  /** A quorum round ends for many reads at once, so each waits for its turn again. */
-  postpone(read: () => void): boolean {
-    if (this.call.postpone?.(read) === true) return true;
-    const { work } = this;
-    this.work = undefined;
-    work?.run(read);
-    return work !== undefined;
-  }
-
-  complete(result: RangeResult | Failure | ServiceFailure): void {
-    const tookMs = performance.now() - this.startedMs;
-    this.context.observer.rangeAnswered(this.query, tookMs, result.kind === 'range');
+  complete(result: RangeOutcome): void {
+    const { context } = this;
+    const { call, query } = this.asked;
+    context.observer.rangeAnswered(query, performance.now() - this.startedMs, result.kind === 'range');
     if (result.kind !== 'range') {
-      this.context.failWith(this.call, result);
+      context.failWith(call, result);
       return;
     }
-    const { writer } = this.context;
-    this.context.writeHeader(result.revision);
-    writeRangeBody(writer, result);
-    this.call.respond(writer.finish());
+    context.writeHeader(result.revision);
+    writeRangeBody(context.writer, result);
+    call.respond(context.writer.finish());
+  }
+}
+
+/** The read of one stored key. */
+class KeyAnswer extends RangeAnswer implements PacedCompletion<RangeOutcome> {
+  private readonly pace: ReadPace;
+
+  constructor(context: EtcdContext, asked: AskedRange, linearizable: boolean) {
+    super(context, asked);
+    this.pace = new ReadPace(asked.call, asked.work, !linearizable);
+  }
+
+  postpone(read: () => void): boolean {
+    return this.pace.postpone(read);
+  }
+
+  /** If memory is short, a large value is read again as a long range, which waits for memory. The quorum round still holds for it. */
+  override complete(result: RangeOutcome): void {
+    const isLarge = result.kind === 'range' && (result.records[0]?.value.length ?? 0) > SMALL_BYTES;
+    if (isLarge && this.asked.work.lacksMemory) answerLongRange(this.context, this.asked, false);
+    else super.complete(result);
   }
 }
 
@@ -219,9 +262,14 @@ class CommandAnswer implements Completion<CommandResult | ServiceFailure> {
   }
 
   submit(command: Command, operations: number, caller: Caller | undefined): void {
+    this.admit(this.call.message.length, operations, () =>
+      this.context.service.submit(command, this, caller),
+    );
+  }
+
+  admit(bytes: number, operations: number, submit: () => void): void {
     const { context, call, work } = this;
-    const submit = (): void => context.service.submit(command, this, caller);
-    if (work.mayWrite(call.message.length, operations, submit)) submit();
+    if (work.mayWrite(bytes, operations, submit)) submit();
     else if (work.mayWait()) call.slowDown?.();
     else {
       work.refuse();

@@ -9,7 +9,7 @@ import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { UnaryCall } from '../calls/rpc.ts';
 import { writeRangeBody } from '../messages/range.ts';
 
-interface AskedRange {
+export interface AskedRange {
   readonly call: UnaryCall;
   readonly caller: Caller | undefined;
   readonly work: Work;

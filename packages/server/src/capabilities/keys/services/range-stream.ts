@@ -12,7 +12,7 @@ import { RANGE_PIECE_KEYS_MAX, RANGE_PIECE_RECORDS_MAX } from '@synod/coordinati
 import { PageFailure, PageReader } from '@synod/coordination/recipes/range-reading.ts';
 import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { PART_BYTES } from '../../../base/admission/limits.ts';
+import { PART_BYTES, SMALL_BYTES } from '../../../base/admission/limits.ts';
 import type { Work } from '../../../base/admission/work.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import type { Identity } from '../calls/identity.ts';
@@ -116,6 +116,8 @@ class StreamedRange {
   private headerRevision = 0 as Revision;
   /** Records sent. Monotonic. */
   private sent = 0;
+  /** The most that it has kept at one time. This counts as its memory until the call ends. */
+  private heldBytes = 0;
   /** The next piece is read when the client has read what was sent. */
   private waitsForRoom = false;
   /** Nothing may be sent any more. Monotonic. */
@@ -133,16 +135,21 @@ class StreamedRange {
     this.chunk = this.newChunk(request.limit < 0 ? Number.POSITIVE_INFINITY : RANGE_FIRST_CHUNK_RECORDS);
   }
 
+  /** Only the first piece needs a quorum round. It fixes the revision, which this member's state then has. */
   begin(): void {
-    const linearizable = !this.request.serializable;
-    if (!this.request.countOnly) this.readPiece(linearizable);
-    else this.countFrom(this.from, linearizable, (count) => this.end({ more: false, count }));
+    const read = (): void => {
+      if (this.request.countOnly) this.countFrom(this.from, (count) => this.end({ more: false, count }));
+      else this.readPiece();
+    };
+    if (this.request.serializable) read();
+    else this.context.service.catchUp((failure) => (failure ? this.fail(failure) : this.work.run(read)));
   }
 
   onDrain(): void {
     if (!this.waitsForRoom) return;
     this.waitsForRoom = false;
-    this.readNext();
+    this.work.awaitClient(undefined);
+    this.readPiece();
   }
 
   stop(): void {
@@ -159,8 +166,8 @@ class StreamedRange {
     });
   }
 
-  /** Only the first piece needs a quorum round. It fixes the revision, which this member's state then has. */
-  private readPiece(linearizable: boolean): void {
+  private readPiece(): void {
+    if (this.isOver) return;
     const query = {
       span: this.spanFrom(this.from),
       revision: this.revision,
@@ -169,7 +176,7 @@ class StreamedRange {
       bytesMax: PART_BYTES,
       keysMax: RANGE_PIECE_KEYS_MAX,
     };
-    this.service.page(query, linearizable, {
+    this.service.page(query, false, {
       complete: (result: Outcome<PageResult>) => {
         if (this.isOver) return;
         if (result.kind === 'page') this.take(result);
@@ -181,10 +188,28 @@ class StreamedRange {
   private take({ records, next, revision }: PageResult): void {
     if (this.headerRevision === 0) this.headerRevision = revision;
     const shown = this.request.keysOnly ? records.map(withoutValue) : records;
+    if (!this.hasMemoryFor(shown)) return;
     const rest = this.chunk.add(shown, this.context.writer);
     if (rest !== undefined) this.endChunk(rest);
     else if (next !== undefined) this.continueFrom(next, true);
     else this.end({ more: false, count: this.sent + this.chunk.records });
+  }
+
+  /** @returns false if the records must be dropped. They are read again when there is memory */
+  private hasMemoryFor(records: readonly KeyRecord[]): boolean {
+    const { work, call } = this;
+    const keptBytes = this.chunk.bytes + (call.unsentBytes ?? 0);
+    const more = records.reduce((sum, record) => sum + keyValueSize(record), keptBytes) - this.heldBytes;
+    if (more <= 0) return true;
+    this.heldBytes += more;
+    const mustWait = this.heldBytes > SMALL_BYTES && work.lacksMemory;
+    if (mustWait)
+      work.reserve(more).then(
+        () => this.continueFrom(this.from, true),
+        (refusal) => this.context.failLong(call, refusal),
+      );
+    else work.hold(more);
+    return !mustWait;
   }
 
   /** @param rest the next key that exists */
@@ -192,7 +217,7 @@ class StreamedRange {
     const { chunk } = this;
     const count = this.sent + chunk.records;
     if (count === this.request.limit) {
-      this.countFrom(rest, false, (left) => this.end({ more: true, count: count + left }));
+      this.countFrom(rest, (left) => this.end({ more: true, count: count + left }));
       return;
     }
     const hasRoom = this.send();
@@ -202,15 +227,16 @@ class StreamedRange {
 
   private continueFrom(from: Key, hasRoom: boolean): void {
     this.from = from;
-    if (hasRoom) this.work.later(() => this.readNext());
-    else this.waitsForRoom = true;
+    this.waitsForRoom = !hasRoom;
+    if (hasRoom) this.work.later(() => this.readPiece());
+    else this.awaitClient();
   }
 
-  private readNext(): void {
-    if (!this.isOver) this.readPiece(false);
+  private awaitClient(): void {
+    this.work.awaitClient(() => this.call.breakOff?.());
   }
 
-  private countFrom(from: Key, linearizable: boolean, done: (count: number) => void): void {
+  private countFrom(from: Key, done: (count: number) => void): void {
     const pages = new PageReader(this.service, this.revision, PART_BYTES);
     const steps = pages.count(this.spanFrom(from));
     const count = (): void => {
@@ -225,9 +251,7 @@ class StreamedRange {
         this.fail(error.failure);
       }
     };
-    if (linearizable)
-      this.context.service.catchUp((failure) => (failure ? this.fail(failure) : this.work.run(count)));
-    else count();
+    count();
   }
 
   /** The revision that everything is read at; 0, the present one, before the first piece. */
@@ -250,13 +274,17 @@ class StreamedRange {
     const tail = writer.finish();
     writer.messageLength(RANGE_RESPONSE, header.length + chunk.bytes + tail.length);
     this.sent += chunk.records;
-    return this.call.send(Buffer.concat([writer.finish(), header, ...chunk.parts, tail]));
+    return this.call.send(Buffer.concat([writer.finish(), header, ...chunk.parts.splice(0), tail]));
   }
 
   private end(end: RangeEnd): void {
     this.send(end);
     this.isOver = true;
-    this.call.finish();
+    const { call } = this;
+    if (call.unsentBytes && call.whenSent) {
+      this.awaitClient();
+      call.whenSent(() => call.finish());
+    } else call.finish();
   }
 
   private fail(failure: Failure | ServiceFailure): void {
