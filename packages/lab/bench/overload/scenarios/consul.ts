@@ -61,6 +61,7 @@ export function consul(scale: number): Scenario {
     doors: ['consul'],
     async fill(client) {
       await client.consul('PUT kv/quiet', SMALL_VALUE);
+      await client.consul('PUT kv/large', LARGE_VALUE);
       await inParallel(nodes, 8, (node) => client.consul('PUT txn', nodeSteps(node)));
       await inParallel(keys / KEYS_A_TXN, 8, (txn) => putKeys(client, txn));
     },
@@ -92,6 +93,7 @@ export function consul(scale: number): Scenario {
       recurse: reads('kv/data/?recurse'),
       'key-names': reads('kv/data/?keys'),
       'stalled-lists': { ...reads('kv/data/?recurse', 200), stalls: true },
+      'stalled-gets': { ...reads('kv/large', 1_500), stalls: true },
       'catalogue-watchers': watchers('catalog/services'),
       'health-watchers': watchers('health/service/large'),
       'writing-txns': { loops: 200, step: putKeys },

@@ -34,6 +34,9 @@ const watchLarge: Step = (client, _, loop) =>
     ? client.etcd(RPC.put, { key: 'watched', value: MIB_VALUE }).then(() => sleep(500))
     : client.etcd(RPC.watch, { create_request: { key: 'watched' } });
 
+const LARGE_SPAN = { key: 'large', range_end: 'large!' };
+const unread = (step: Step) => ({ loops: 8_000, connections: 400, stalls: true, step }) as const;
+
 export function keys(scale: number): Scenario {
   const count = scaled(1_000_000, scale, 1_000);
   const txns = Math.ceil(count / PUTS_A_TXN);
@@ -47,6 +50,7 @@ export function keys(scale: number): Scenario {
     peer: 'etcd',
     async fill(client) {
       await client.etcd(RPC.leaseGrant, { ID: LEASE, TTL: 3_600 });
+      await client.etcd(RPC.put, { key: 'large', value: MIB_VALUE });
       await inParallel(txns, 16, (txn) => putMany(client, keysOfTxn(txn)));
     },
     read: (client) => client.etcd(RPC.range, { key: 'quiet' }),
@@ -99,6 +103,12 @@ export function keys(scale: number): Scenario {
           client.etcd(RPC.transaction, { success: [{ request_range: nearlyAll(turn) }] }),
       },
       'stalled-lists': { loops: 50, stalls: true, step: list },
+      'stalled-gets': unread((client) => client.etcd(RPC.range, { key: 'large' })),
+      'stalled-pages': unread((client, turn) => client.etcd(RPC.range, { ...LARGE_SPAN, limit: 1 + turn })),
+      'stalled-streams': unread((client) => client.etcd(RPC.rangeStream, LARGE_SPAN)),
+      'stalled-txns': unread((client) =>
+        client.etcd(RPC.transaction, { success: [{ request_range: { key: 'large' } }] }),
+      ),
       'wrong-passwords': {
         loops: 200,
         step: (client, turn) => client.etcd(RPC.authenticate, { name: 'flooder', password: `wrong-${turn}` }),

@@ -84,8 +84,8 @@ export function zookeeper(scale: number): Scenario {
           ),
       },
       'stalled-gets': {
-        loops: 4_000,
-        connections: 200,
+        loops: 8_000,
+        connections: 400,
         stalls: true,
         step: (client) => get(client, '/large'),
       },
