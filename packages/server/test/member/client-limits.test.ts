@@ -134,10 +134,16 @@ for (const [what, span] of [
     const before = await rangesRead();
     const socket = connect(port, '127.0.0.1').pause();
     t.after(() => socket.destroy());
-    const range = Buffer.from(
-      tableEncode('etcdserverpb.RangeRequest', { key: Buffer.from('large'), ...span }),
-    );
-    const requests = Array.from({ length: calls }, (_, at) => call(2 * at + 1, 'KV/Range', range));
+    // The limits differ, because equal lists would be built once.
+    const range = (at: number) =>
+      Buffer.from(
+        tableEncode('etcdserverpb.RangeRequest', {
+          key: Buffer.from('large'),
+          limit: BigInt(1 + at),
+          ...span,
+        }),
+      );
+    const requests = Array.from({ length: calls }, (_, at) => call(2 * at + 1, 'KV/Range', range(at)));
     socket.write(Buffer.concat([greeting(), ...requests.flat()]));
     while ((await rangesRead()) === before);
     assert.ok((await rangesRead()) - before < calls / 2);
