@@ -137,7 +137,7 @@ function serve(path: string, message: Buffer): boolean {
     stream.listener.onMessage(message);
     const isOpen = stream.call.status === undefined;
     if (isOpen) stream.listener.onCancel();
-    return isOpen;
+    return isOpen || stream.call.status === 'OK';
   }
   const call = new FakeUnaryCall(message, {});
   method.handler(call);
