@@ -169,7 +169,7 @@ function compact(context: EtcdContext, call: UnaryCall, caller: Caller | undefin
   );
 }
 
-/** A quorum round, a long command or a slow client lets many reads go on at once. So each waits for its turn again. */
+/** Many reads wake together when a quorum round or a long command ends, or a client catches up. So each waits for its turn again. */
 class ReadPace {
   private readonly call: UnaryCall;
   private readonly work: Work;

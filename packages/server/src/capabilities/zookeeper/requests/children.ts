@@ -21,7 +21,7 @@ export interface AskedZnode {
 export interface Listing {
   /** The znodes whose children it lists. */
   readonly paths: readonly string[];
-  /** The most bytes of znodes' data that the answer would have now. */
+  /** The size of the znodes' data in the answer, if it were written now. */
   dataBytes(context: ReadContext): number;
   /** As a `Read`, but the names may be left to `names`. */
   write(context: ReadContext, names: NameWriter): number;
