@@ -174,3 +174,25 @@ test('a password with a byte order mark is read as earlier releases stored it', 
   textReader.open(Buffer.from('\x05\ufeffpw'));
   assert.equal(textReader.text(), 'pw');
 });
+
+for (const [values, bytes] of [
+  [1, 2 ** 20],
+  [130, 1_024],
+] as const)
+  test(`a message of ${values} × ${bytes} bytes keeps little more memory than its length`, () => {
+    const writer = new ProtobufWriter();
+    const messages = [1, 2, 3].map((filling) => {
+      for (let left = values; left > 0; left--) writer.bytesField(1, Buffer.alloc(bytes, filling));
+      writer.int64Field(2, filling);
+      return writer.finish();
+    });
+    assert.deepEqual(
+      messages.map((message) => [message[10], message.at(-1)]),
+      [
+        [1, 1],
+        [2, 2],
+        [3, 3],
+      ],
+    );
+    for (const { buffer, length } of messages) assert.ok(buffer.byteLength < 1.15 * length);
+  });

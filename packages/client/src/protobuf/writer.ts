@@ -6,6 +6,10 @@ import type { LeaseId } from '@synod/coordination/state/values.ts';
 import { LENGTH_DELIMITED, tag, VARINT } from './wire-type.ts';
 
 const SLAB_BYTES = 64 * 1024;
+/** Room for the small fields behind a large value. Without it, they would double the value's buffer. */
+const SPARE_BYTES = 1024;
+/** A large message is copied if it fills less of its buffer. A view would keep the whole buffer alive. */
+const FILLED_SHARE_MIN = 7 / 8;
 /** The longest varint, and so the longest tag. */
 const VARINT_BYTES_MAX = 10;
 const TWO_32 = 2 ** 32;
@@ -21,9 +25,13 @@ export class ProtobufWriter {
     return this.position - this.start;
   }
 
-  /** Returns the message without a copy. The next one begins after it. */
+  /** Returns the message, and begins the next one. */
   finish(): Buffer {
     const message = this.slab.subarray(this.start, this.position);
+    if (message.length > SLAB_BYTES && message.length < FILLED_SHARE_MIN * this.slab.length) {
+      this.discard();
+      return Buffer.from(message);
+    }
     this.start = this.position;
     return message;
   }
@@ -149,7 +157,7 @@ export class ProtobufWriter {
     const written = this.position - this.start;
     // A message that exceeds the buffer moves to a new one. One that is larger than a buffer gets its own, which
     // doubles.
-    const grown = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, 2 * written, written + more));
+    const grown = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, 2 * written, written + more + SPARE_BYTES));
     this.slab.copy(grown, 0, this.start, this.position);
     this.slab = grown;
     this.start = 0;

@@ -94,7 +94,8 @@ export class JuteWriter {
   }
 
   private grow(keptBytes: number): void {
-    const grown = Buffer.allocUnsafeSlow(Math.max(this.length, 2 * this.bytes.length));
+    // With room to spare, the stat behind large data does not double the buffer.
+    const grown = Buffer.allocUnsafeSlow(Math.max(this.length + FIRST_CAPACITY_BYTES, 2 * this.bytes.length));
     this.bytes.copy(grown, 0, 0, keptBytes);
     this.bytes = grown;
     this.numbers = new DataView(grown.buffer);
