@@ -29,8 +29,9 @@ export interface EndListener {
   /**
    * The call is answered, but the client has not read all of it. `end` follows when it has, or after `giveUp`.
    * @param bytes of a message that was sent whole
+   * @param progress changes when the client reads
    */
-  awaitReading?(bytes: number, giveUp: () => void): void;
+  awaitReading?(bytes: number, giveUp: () => void, progress: () => number): void;
 }
 
 /** Shared by all calls of a server. */
@@ -183,10 +184,12 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
       return;
     }
     stream.onEmpty = () => this.tellEnd();
-    endListener.awaitReading(messageBytes, () => {
-      stream.reset(ERROR_CODE.enhanceYourCalm);
+    stream.hasOwnBudget ||= messageBytes > 0;
+    const giveUp = (): void => {
+      stream.dropUnread();
       this.tellEnd();
-    });
+    };
+    endListener.awaitReading(messageBytes, giveUp, () => stream.queuedBytes);
   }
 
   private tellEnd(): void {
@@ -289,11 +292,12 @@ export class GrpcUnaryCall extends Call {
     this.succeed(bytes.length);
   }
 
-  /** Answers with one long message. `sender` decides when each part is written. */
+  /** Answers with one long message. `sender` decides when each part is written, and counts their memory. */
   respondInParts({ parts, bytes }: MessageInParts, sender: PartSender): void {
     if (this.over) return;
     const { stream } = this;
     this.headSent = true;
+    stream.hasOwnBudget = true;
     stream.sendHeaders(RESPONSE_HEAD);
     this.sendPrefix(bytes);
     sender.send(parts, {
@@ -302,7 +306,10 @@ export class GrpcUnaryCall extends Call {
         this.onDrain = job;
       },
       end: () => this.succeed(0),
-      abort: () => this.breakOff(),
+      abort: () => {
+        stream.dropUnread();
+        this.onReset();
+      },
     });
   }
 
@@ -314,14 +321,10 @@ export class GrpcUnaryCall extends Call {
 
   /** Trailers in the middle of a message would be a protocol error. */
   protected override finishWith(status: GrpcStatus): void {
-    if (this.headSent) this.breakOff(status.code);
-    else super.finishWith(status);
-  }
-
-  private breakOff(code: StatusCode = STATUS.cancelled): void {
-    if (this.over) return;
-    this.end(code);
-    this.stream.reset(ERROR_CODE.cancel);
+    if (this.headSent && !this.over) {
+      this.end(status.code);
+      this.stream.reset(ERROR_CODE.cancel);
+    } else super.finishWith(status);
   }
 
   /** Answers with a message that `write` puts into the outgoing buffer, at most `bytesMax`, from the given offset. */

@@ -32,6 +32,8 @@ export class ConnectionOutput {
   private closed = false;
   /** Bytes handed to the socket since the connection began. */
   bytesSent = 0;
+  /** Written by the listener. */
+  turnBytesMax = TURN_BYTES_MAX;
 
   /** `flushed` is called after each write that left room, and when the socket has room again. */
   constructor(socket: Duplex, flusher: TurnFlusher, flushed: () => void) {
@@ -47,7 +49,7 @@ export class ConnectionOutput {
 
   /** Whether DATA frames may be written now. */
   get hasRoom(): boolean {
-    return !this.blocked && this.fullBytes + this.length < TURN_BYTES_MAX;
+    return !this.blocked && this.fullBytes + this.length < this.turnBytesMax;
   }
 
   /** Bytes that wait because the peer does not read; 0 while the socket accepts writes. */

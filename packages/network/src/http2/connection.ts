@@ -5,7 +5,6 @@
  */
 
 import type { Duplex } from 'node:stream';
-import { pace } from '../sockets/crowds.ts';
 import { readDirectly } from '../sockets/direct-io.ts';
 import { type FairTurns, SYSTEM_TURNS } from '../sockets/fair-turns.ts';
 import { AnswerPace } from './answer-pace.ts';
@@ -24,7 +23,7 @@ import { DEFAULT_WINDOW_BYTES, ERROR_CODE, FRAME, PREFACE, STREAM_ID_LARGEST } f
 import { HpackEncoder } from './hpack/encoder.ts';
 import type { HeaderList } from './hpack/header-field.ts';
 import { InboundFrames } from './inbound-frames.ts';
-import type { Http2Limits, KeepaliveLimits } from './limits.ts';
+import { type Http2Limits, type KeepaliveLimits, STALLED_TICKS } from './limits.ts';
 import { PingGuard } from './ping-guard.ts';
 import { ReadGate, type ReadingPace } from './read-gate.ts';
 import { RequestBudget } from './request-budget.ts';
@@ -32,10 +31,6 @@ import { SendScheduler } from './send-scheduler.ts';
 import { type ConnectionRole, encodeSettings, initialPeerSettings, type PeerSettings } from './settings.ts';
 import { Http2Stream, type Http2StreamOwner, ReceiveWindow, type StreamHandler } from './stream.ts';
 import { type StreamEnding, StreamTable } from './stream-table.ts';
-
-/** A connection that ends cancels all its calls. So only a few with this many streams end in one turn. */
-const BUSY_STREAMS = 8;
-const inBusyCrowd = pace(8);
 
 /** What a connection tells its owner. */
 export interface ConnectionHost {
@@ -45,6 +40,8 @@ export interface ConnectionHost {
   streamsFreed(): void;
   /** The peer floods the connection, so we read more slowly. Called each time a pause begins. */
   slowedDown(): void;
+  /** The peer has hung up. `end` cancels its open streams, and may wait for a later turn. */
+  paceEnd?(streams: number, end: () => void): void;
   /** Called once. No stream is left; the socket may still be closing. */
   connectionEnded(end: ConnectionEnd): void;
 }
@@ -233,7 +230,7 @@ export class Http2Connection implements Http2StreamOwner {
     if (nowMs >= this.destroyAtMs) this.socket.destroy();
     this.output.tick();
     if (this.state === 'ended') return;
-    this.sender.probe.tick(nowMs);
+    this.sender.tick(nowMs);
     const { limits, inbound } = this;
     const blockSinceMs = inbound.blocks.unfinishedSinceMs;
     if (!inbound.settingsSeen && nowMs - this.openedAtMs >= limits.prefaceTimeoutMs)
@@ -264,9 +261,25 @@ export class Http2Connection implements Http2StreamOwner {
     stream.handler.onEnd(trailers);
   }
 
-  /** What waits for the peer, in the streams and in the socket. */
+  /** What waits for the peer in the socket, and in the streams that have no budget of their own. */
   get unreadBytes(): number {
-    return this.state === 'ended' ? 0 : this.sender.queuedBytes + this.output.unreadBytes;
+    if (this.state === 'ended') return 0;
+    let bytes = this.output.unreadBytes;
+    if (this.sender.queuedBytes > 0)
+      for (const stream of this.streams.all()) if (!stream.hasOwnBudget) bytes += stream.queuedBytes;
+    return bytes;
+  }
+
+  /** Ends the connection of a peer that does not read, and frees what waits for it. */
+  dropReader(): void {
+    this.fail({ kind: 'limitReached', limit: 'listenerQueueBytesMax' });
+    // The GOAWAY would wait behind the bytes that must be freed.
+    if (this.output.unreadBytes > 0) this.socket.destroy();
+  }
+
+  dropUnread(stream: Http2Stream): void {
+    if (this.sender.stalledTicks >= STALLED_TICKS) this.dropReader();
+    else this.resetStream(stream, ERROR_CODE.enhanceYourCalm);
   }
 
   /** A server's answer ends the exchange, whatever the client still sends. */
@@ -413,8 +426,8 @@ export class Http2Connection implements Http2StreamOwner {
       this.finish({ kind: 'socketClosed', error: this.socketError }, ERROR_CODE.cancel);
       if (!this.socket.writableEnded) this.socket.end();
     };
-    if (this.role === 'client' || this.streams.all().length < BUSY_STREAMS) finish();
-    else inBusyCrowd({ remoteAddress: this.peerAddress }, finish);
+    if (this.host.paceEnd === undefined || this.streams.size === 0) finish();
+    else this.host.paceEnd(this.streams.size, finish);
   }
 
   private finish(end: ConnectionEnd, streamCode: number): void {

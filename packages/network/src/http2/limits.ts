@@ -58,7 +58,10 @@ export interface Http2Limits {
    * ENHANCE_YOUR_CALM. One message may exceed it, so that a peer that reads can get an answer of any size.
    */
   readonly connectionQueueBytesMax: number;
-  /** The same over all connections of a listener. Above it, those with the most are closed at the next tick. */
+  /**
+   * The same over all connections of a listener, with the bytes in their sockets. Above it, the next tick closes those that have read
+   * nothing for the longest time.
+   */
   readonly listenerQueueBytesMax: number;
   /**
    * A new connection that sends nothing is closed after this time. It is long because pools open connections ahead of
@@ -143,9 +146,18 @@ export const OVERHEAD_PAUSE_MS_MIN = 20;
 
 /** Bytes written for one connection in one turn of the event loop. The rest waits for the next write. */
 export const TURN_BYTES_MAX = 256 * 1024;
+/** A full socket keeps the bytes of one turn. So turns are smaller while full ones could take this share of `listenerQueueBytesMax`. */
+export const CROWDED_QUEUE_SHARE = 1 / 4;
+export const CROWDED_TURN_BYTES = 64 * 1024;
+/** A peer has stopped reading if DATA has waited for so many ticks, and none has left. */
+export const STALLED_TICKS = 4;
 /** The outgoing buffer's sizes: a connection begins with the first and doubles it up to the second. */
 export const OUTPUT_BUFFER_BYTES_MIN = 2 * 1024;
 export const OUTPUT_BUFFER_BYTES_MAX = 64 * 1024;
+/** So many connections begin or end in one turn. An end cancels all calls, so fewer end if each has `MANY_STREAMS`. */
+export const TURN_CONNECTIONS_MAX = 32;
+export const TURN_LARGE_ENDS_MAX = 8;
+export const MANY_STREAMS = 8;
 /** How often connections check their deadlines. */
 export const TICK_MS = 500;
 /** How many ended streams we remember: enough to judge frames that crossed our own on the way. */

@@ -5,8 +5,9 @@
  */
 
 import type { Server as Http1Server } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { closeInTurns } from '../sockets/crowds.ts';
+import { type CrowdPace, closeInTurns, pace } from '../sockets/crowds.ts';
 import { atDismissal } from '../sockets/dismissal.ts';
 import { FairTurns, SYSTEM_TURNS } from '../sockets/fair-turns.ts';
 import { SYSTEM_CLOCK, type Timer, type TimerClock } from '../timers/timer-clock.ts';
@@ -16,11 +17,17 @@ import { TurnFlusher } from './connection-output.ts';
 import { PREFACE } from './frames.ts';
 import type { HeaderList } from './hpack/header-field.ts';
 import {
+  CROWDED_QUEUE_SHARE,
+  CROWDED_TURN_BYTES,
   type Http2Limits,
   type KeepaliveLimits,
+  MANY_STREAMS,
   SERVER_KEEPALIVE,
   SERVER_LIMITS,
   TICK_MS,
+  TURN_BYTES_MAX,
+  TURN_CONNECTIONS_MAX,
+  TURN_LARGE_ENDS_MAX,
 } from './limits.ts';
 import type { ReadingPace } from './read-gate.ts';
 import type { Http2Stream, StreamHandler } from './stream.ts';
@@ -109,6 +116,8 @@ class Listener implements Http2Listener {
   private readonly clock: TimerClock;
   private readonly flusher: TurnFlusher;
   private readonly turns: FairTurns;
+  private readonly inCrowd: CrowdPace;
+  private readonly amongLargeEnds: CrowdPace;
   private readonly undecided = new Set<UndecidedSocket>();
   /** Kept until their sockets are closed; some have ended before. */
   private readonly connections = new Set<Http2Connection>();
@@ -126,6 +135,11 @@ class Listener implements Http2Listener {
     this.flusher =
       this.clock === SYSTEM_CLOCK ? new TurnFlusher() : new TurnFlusher((run) => this.clock.defer(run));
     this.turns = this.clock === SYSTEM_CLOCK ? SYSTEM_TURNS : new FairTurns(this.clock);
+    // A simulated clock has no turns of the event loop.
+    const paceOf = (stepsMax: number): CrowdPace =>
+      this.clock === SYSTEM_CLOCK ? pace(stepsMax) : (_, step) => step();
+    this.inCrowd = paceOf(TURN_CONNECTIONS_MAX);
+    this.amongLargeEnds = paceOf(TURN_LARGE_ENDS_MAX);
     this.timer = this.clock.setInterval(() => this.tick(), TICK_MS);
     this.timer.unref();
   }
@@ -155,8 +169,12 @@ class Listener implements Http2Listener {
       const protocol = protocolOf(seen);
       if (protocol === 'undecided') return;
       if (protocol === 'http2') {
-        forget();
-        this.adopt(socket, seen, peerCommonName);
+        socket.pause();
+        this.inCrowd(socket as Socket, () => {
+          if (socket.destroyed) return;
+          forget();
+          this.adopt(socket.resume(), seen, peerCommonName);
+        });
       } else if (protocol === 'http1' && this.options.http1Server !== undefined) {
         forget();
         handOver(socket, seen, this.options.http1Server);
@@ -178,13 +196,18 @@ class Listener implements Http2Listener {
     peerCommonName: string | undefined,
   ): void {
     if ('setNoDelay' in socket && typeof socket.setNoDelay === 'function') socket.setNoDelay(true);
-    const connection = new Http2Connection({
+    const connection: Http2Connection = new Http2Connection({
       socket,
       role: 'server',
       host: {
         streamOpened: this.options.onStream,
         streamsFreed: ignore,
         slowedDown: () => this.options.observer?.slowedDown?.(socket),
+        paceEnd: (streams, end) =>
+          (streams < MANY_STREAMS ? this.inCrowd : this.amongLargeEnds)(
+            { remoteAddress: connection.peerAddress },
+            end,
+          ),
         connectionEnded: (end) => this.options.observer?.connectionEnded(end),
       },
       limits: this.limits,
@@ -221,21 +244,31 @@ class Listener implements Http2Listener {
   tick(): void {
     const nowMs = this.clock.nowMs();
     for (const { socket, closesAtMs } of this.undecided) if (nowMs >= closesAtMs) socket.destroy();
-    let excessBytes = -this.limits.listenerQueueBytesMax;
+    let busyCount = 0;
     for (const connection of this.connections) {
       connection.tick();
-      excessBytes += connection.unreadBytes;
+      if (connection.sender.isBusy) busyCount++;
     }
-    if (excessBytes > 0) this.closeSlowestReaders(excessBytes);
+    const isCrowded = busyCount * TURN_BYTES_MAX > CROWDED_QUEUE_SHARE * this.limits.listenerQueueBytesMax;
+    for (const { output } of this.connections)
+      output.turnBytesMax = isCrowded ? CROWDED_TURN_BYTES : TURN_BYTES_MAX;
+    if (busyCount > 0) this.dropSlowestReaders();
   }
 
-  private closeSlowestReaders(excessBytes: number): void {
-    for (const connection of [...this.connections].sort((a, b) => b.unreadBytes - a.unreadBytes)) {
+  private dropSlowestReaders(): void {
+    const readers = [...this.connections]
+      .filter(({ sender }) => sender.isBusy)
+      .map((connection) => ({
+        connection,
+        ticks: connection.sender.stalledTicks,
+        bytes: connection.unreadBytes,
+      }));
+    let excessBytes = readers.reduce((sum, { bytes }) => sum + bytes, -this.limits.listenerQueueBytesMax);
+    if (excessBytes <= 0) return;
+    for (const { connection, bytes } of readers.sort((a, b) => b.ticks - a.ticks || b.bytes - a.bytes)) {
+      if (bytes > 0) connection.dropReader();
+      excessBytes -= bytes;
       if (excessBytes <= 0) return;
-      excessBytes -= connection.unreadBytes;
-      connection.fail({ kind: 'limitReached', limit: 'listenerQueueBytesMax' });
-      // The GOAWAY would wait behind the bytes that must be freed.
-      if (connection.output.unreadBytes > 0) connection.destroy();
     }
   }
 

@@ -6,7 +6,7 @@
 import { BandwidthProbe } from './bandwidth-probe.ts';
 import type { ConnectionOutput } from './connection-output.ts';
 import { DEFAULT_WINDOW_BYTES, FLAG, FRAME, WINDOW_BYTES_LARGEST } from './frames.ts';
-import type { Http2Limits } from './limits.ts';
+import { CROWDED_TURN_BYTES, type Http2Limits } from './limits.ts';
 import type { PingGuard } from './ping-guard.ts';
 import type { PeerSettings } from './settings.ts';
 import type { Http2Stream } from './stream.ts';
@@ -31,6 +31,11 @@ export class SendScheduler {
    * further notice (RFC 7541 section 4.2).
    */
   confirmsEmptyTable = false;
+  private sentSinceTickBytes = 0;
+  /** Ticks in a row in which bytes have waited for the peer, and no DATA has left. */
+  stalledTicks = 0;
+  /** Whether bytes waited at the last tick, or much DATA had left before it. */
+  isBusy = false;
 
   constructor(output: ConnectionOutput, limits: Http2Limits, peer: PeerSettings, pings: PingGuard) {
     this.output = output;
@@ -45,6 +50,14 @@ export class SendScheduler {
     return this.ready.size > 0;
   }
 
+  tick(nowMs: number): void {
+    const waits = this.queuedBytes + this.output.unreadBytes > 0;
+    this.stalledTicks = waits && this.sentSinceTickBytes === 0 ? this.stalledTicks + 1 : 0;
+    this.isBusy = waits || this.sentSinceTickBytes >= CROWDED_TURN_BYTES;
+    this.sentSinceTickBytes = 0;
+    this.probe.tick(nowMs);
+  }
+
   /** Bytes of DATA that may be sent on this stream now, in one frame. */
   dataRoom(stream: Http2Stream): number {
     if (!this.output.hasRoom) return 0;
@@ -54,6 +67,7 @@ export class SendScheduler {
   spendWindow(stream: Http2Stream, bytes: number): void {
     this.window -= bytes;
     stream.sendWindow -= bytes;
+    this.sentSinceTickBytes += bytes;
     this.probe.dataSent(bytes);
     this.pings.answerSent();
   }

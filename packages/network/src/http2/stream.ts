@@ -40,6 +40,7 @@ export interface Http2StreamOwner {
   localSideEnded(stream: Http2Stream): void;
   /** The stream's user cancels it. */
   resetStream(stream: Http2Stream, code: number): void;
+  dropUnread(stream: Http2Stream): void;
   /** The peer reads too slowly for what is queued. The stream is reset, and its handler is told at once. */
   queueOverflowed(stream: Http2Stream): void;
 }
@@ -79,6 +80,8 @@ export class Http2Stream {
   /** The entries of `queue` before this one are sent. */
   private queueHead = 0;
   queuedBytes = 0;
+  /** The stream's user counts the queued bytes, and other streams may share them. So the listener's limit leaves them out. */
+  hasOwnBudget = false;
   /** Called whenever the queue has become empty. */
   onEmpty: (() => void) | undefined = undefined;
   /** The trailers' block, if it waits behind the queue. */
@@ -188,6 +191,14 @@ export class Http2Stream {
   /** Cancels the stream. Queued data is dropped, and no more events come. */
   reset(code: number): void {
     if (!this.closed) this.owner.resetStream(this, code);
+  }
+
+  /**
+   * Gives up an answer that the peer does not read. If the peer reads nothing at all, its connection is closed. That also frees the
+   * socket's bytes, and gRPC clients repeat their reads. No code of a reset does that safely: after REFUSED_STREAM they repeat writes too.
+   */
+  dropUnread(): void {
+    if (!this.closed) this.owner.dropUnread(this);
   }
 
   /** True from a write that returned false until `onWritable`. */

@@ -19,6 +19,7 @@ export const PAUSE_MS_MAX = 100;
 
 type CrowdMember = Partial<Pick<Socket, 'remoteAddress'>>;
 type Step = () => void;
+export type CrowdPace = (socket: CrowdMember, step: Step) => void;
 
 const sourceOfMember = (socket: CrowdMember): string => sourceOf(socket.remoteAddress ?? '');
 
@@ -48,10 +49,7 @@ class WaitingSteps {
  * @param pauses asked at the end of a turn while there are steps. True: none runs in the next turn
  * @returns a function that runs a step now, unless this turn has had its steps
  */
-export function pace(
-  stepsMax: number,
-  pauses = (): boolean => false,
-): (socket: CrowdMember, step: Step) => void {
+export function pace(stepsMax: number, pauses = (): boolean => false): CrowdPace {
   const waiting = new WaitingSteps();
   let steps = 0;
   const renew = (): void => {

@@ -11,14 +11,17 @@ import { ERROR_CODE, FLAG, FRAME, PREFACE, SETTING } from '../../src/http2/frame
 import { encodeStateless, type FieldPair } from '../../src/http2/hpack/encoder.ts';
 import {
   CLOSED_STREAMS_REMEMBERED,
+  CROWDED_TURN_BYTES,
   OVERHEAD_PAUSE_MS_MIN,
   PROBE_DATA_BYTES_MIN,
   PROBE_WAIT_MS_MAX,
   SERVER_LIMITS,
+  STALLED_TICKS,
 } from '../../src/http2/limits.ts';
 import { createHttp2Listener } from '../../src/http2/listener.ts';
 import { OVERHEAD_MICROSECONDS } from '../../src/http2/read-gate.ts';
-import { CROWDED_TURN_REQUESTS, TURN_REQUESTS_MAX } from '../../src/sockets/fair-turns.ts';
+import type { Http2Stream } from '../../src/http2/stream.ts';
+import { TURN_REQUESTS_MAX } from '../../src/sockets/fair-turns.ts';
 import { until } from '../until.ts';
 import {
   data,
@@ -317,15 +320,51 @@ describe('peers that do not read', () => {
     return { listener, sockets, logs };
   }
 
-  it('the calls of many connections begin and end over several turns', async (t) => {
-    const { sockets, logs } = crowd(t, 100, 50);
-    assert.ok(logs.length <= CROWDED_TURN_REQUESTS + sockets.length);
-    await until(() => logs.length === 5_000);
-    const ended = () => logs.filter(({ events }) => events.length > 0).length;
-    for (const socket of sockets) socket.emit('end');
-    assert.ok(ended() < 1_000);
-    await until(() => ended() === 5_000);
-  });
+  for (const [connections, streams] of [
+    [25, 200],
+    [500, 4],
+  ] as const)
+    it(`the calls of ${connections} connections begin and end over several turns`, async (t) => {
+      const { sockets, logs } = crowd(t, connections, streams);
+      const calls = connections * streams;
+      assert.ok(logs.length < calls / 2);
+      await until(() => logs.length === calls);
+      const ended = () => logs.filter(({ events }) => events.length > 0).length;
+      for (const socket of sockets) socket.emit('end');
+      assert.ok(ended() < calls / 2);
+      await until(() => ended() === calls);
+    });
+
+  /** Each connection has one stream, without a window, whose answer has so many bytes. */
+  function readers(t: TestContext, sizes: readonly number[]) {
+    const streams: Http2Stream[] = [];
+    const listener = createHttp2Listener({
+      limits: { listenerQueueBytesMax: 4_000 },
+      onStream(stream) {
+        stream.write(Buffer.alloc(sizes[streams.push(stream) - 1]!));
+        return handlerOf({ events: [], dataBytes: 0 });
+      },
+    });
+    t.after(() => listener.destroy());
+    const sockets = sizes.map(() => {
+      const socket = new FakeSocket(1_000);
+      listener.accept(socket);
+      socket.emit(
+        'data',
+        Buffer.concat([PREFACE, settingsFrame([[SETTING.initialWindowSize, 0]]), request(1, END)]),
+      );
+      return socket;
+    });
+    const read = (at: number, bytes: number) =>
+      sockets[at]!.emit('data', Buffer.concat([windowUpdate(0, bytes), windowUpdate(1, bytes)]));
+    return {
+      listener,
+      streams,
+      sockets,
+      read,
+      closed: () => sockets.map(({ writableEnded }) => writableEnded),
+    };
+  }
 
   it('listenerQueueBytesMax: bytes that wait in a socket count too', async (t) => {
     const { listener, sockets } = crowd(t, 2, 1, Buffer.alloc(3_000));
@@ -337,32 +376,44 @@ describe('peers that do not read', () => {
   });
 
   it('listenerQueueBytesMax: the connections with the most queued data are closed', (t) => {
-    const listener = createHttp2Listener({
-      limits: { listenerQueueBytesMax: 4_000 },
-      onStream(stream, headers) {
-        stream.write(Buffer.alloc(Number(headers.get('bytes'))));
-        return handlerOf({ events: [], dataBytes: 0 });
-      },
-    });
-    t.after(() => listener.destroy());
-    const sockets = ['1000', '3000', '2000'].map((bytes) => {
-      const socket = new FakeSocket();
-      listener.accept(socket);
-      socket.emit(
-        'data',
-        Buffer.concat([
-          PREFACE,
-          settingsFrame([[SETTING.initialWindowSize, 0]]),
-          request(1, END, [['bytes', bytes]]),
-        ]),
-      );
-      return socket;
-    });
+    const { listener, closed } = readers(t, [1_000, 3_000, 2_000]);
     listener.tick();
-    assert.deepEqual(
-      sockets.map(({ writableEnded }) => writableEnded),
-      [false, true, false],
-    );
+    assert.deepEqual(closed(), [false, true, false]);
+  });
+
+  it('listenerQueueBytesMax: a connection that reads outlasts those that do not', (t) => {
+    const { listener, read, closed } = readers(t, [1_000, 3_000, 2_000]);
+    read(1, 10);
+    listener.tick();
+    assert.deepEqual(closed(), [false, false, true]);
+  });
+
+  it('listenerQueueBytesMax: streams with a budget of their own do not count', (t) => {
+    const { listener, streams, closed } = readers(t, [9_000, 3_000]);
+    streams[0]!.hasOwnBudget = true;
+    listener.tick();
+    assert.deepEqual(closed(), [false, false]);
+  });
+
+  it('CROWDED_TURN_BYTES: a full socket keeps less while many connections are busy', async (t) => {
+    const { listener, streams, sockets, read } = readers(t, [1_000_000]);
+    streams[0]!.hasOwnBudget = true;
+    listener.tick();
+    sockets[0]!.stuck = true;
+    read(0, 1_000_000);
+    await until(() => sockets[0]!.writableLength >= CROWDED_TURN_BYTES);
+    assert.ok(sockets[0]!.writableLength < 2 * CROWDED_TURN_BYTES);
+  });
+
+  it('STALLED_TICKS: a dropped answer closes its connection only if the peer reads nothing', (t) => {
+    const { listener, streams, read, closed } = readers(t, [1_000, 1_000]);
+    for (let tick = 0; tick < STALLED_TICKS; tick++) {
+      read(1, 10);
+      listener.tick();
+    }
+    for (const stream of streams) stream.dropUnread();
+    assert.deepEqual(closed(), [true, false]);
+    assert.ok(streams[1]!.closed);
   });
 
   it('TURN_BYTES_MAX: a full socket gets no more DATA until it has drained', async () => {

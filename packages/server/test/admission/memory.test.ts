@@ -92,6 +92,25 @@ test('AD6 a client that does not read loses its answer, but only if others wait 
   assert.deepEqual([stalled.work.isOver, stateOf(other)], [true, 'built']);
 });
 
+test('AD6 a client keeps its queued answer for as long as it reads', () => {
+  const world = new SteppedAdmission(MEMORY);
+  const { work } = world.ask(world.begin('a'), 60);
+  world.turns(100);
+  let readBytes = 0;
+  work.awaitReading(
+    0,
+    () => work.end(),
+    () => readBytes,
+  );
+  world.ask(world.begin('b'), 60);
+  world.turns(100);
+  readBytes++;
+  world.pass(1.5 * STALL_MS_MAX);
+  assert.equal(work.isOver, false);
+  world.pass(STALL_MS_MAX);
+  assert.equal(work.isOver, true);
+});
+
 test('AD6 a slow client keeps its small answer while a greedy one waits', () => {
   const world = new SteppedAdmission(MEMORY);
   const slow = world.ask(world.begin('a'), 2);

@@ -35,7 +35,7 @@ const watchLarge: Step = (client, _, loop) =>
     : client.etcd(RPC.watch, { create_request: { key: 'watched' } });
 
 const LARGE_SPAN = { key: 'large', range_end: 'large!' };
-const unread = (step: Step) => ({ loops: 8_000, connections: 400, stalls: true, step }) as const;
+const unread = (step: Step) => ({ loops: 8_000, connections: 2_000, stalls: true, step }) as const;
 
 export function keys(scale: number): Scenario {
   const count = scaled(1_000_000, scale, 1_000);

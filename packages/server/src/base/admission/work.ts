@@ -35,6 +35,8 @@ export class Work {
   private firstClient: LaneClient | undefined = undefined;
   private holding: ByteHolding | undefined = undefined;
   private windowed: WindowedWrite | undefined = undefined;
+  /** What it adds to its client's rate. */
+  private operations = 1;
   /** Set while it waits for its turn, or in its client's window. */
   private waitsSinceMs: number | undefined = undefined;
   private stall: LimitedWait | undefined = undefined;
@@ -145,6 +147,7 @@ export class Work {
     if (this.isOver || this.isUrgent || this.windowed !== undefined || !windows.applyTo(this.lane))
       return true;
     const weight = bytes + operations * OPERATION_WEIGHT;
+    this.operations = Math.max(1, Math.round(weight / OPERATION_WEIGHT));
     this.windowed = { lane: this.lane, weight, go: () => this.later(submit), entered: undefined };
     if (windows.enter(this.windowed)) return true;
     this.waitsSinceMs = clock.nowMs();
@@ -193,16 +196,19 @@ export class Work {
   /**
    * Says that the request holds memory and waits for its client to read or send. If that lasts while others need the memory,
    * `giveUp` must end the request. Undefined: the client has made progress.
+   * @param progress the wait begins again if this number has changed
    */
-  awaitClient(giveUp: (() => void) | undefined): void {
+  awaitClient(giveUp: (() => void) | undefined, progress?: () => number): void {
     const { budget, clock, refusals } = this.parts;
     if (this.stall !== undefined) budget.stalls.delete(this.stall);
     this.stall = undefined;
     if (giveUp === undefined || this.isOver) return;
+    const before = progress?.();
     this.stall = {
       owner: this.holding?.owner ?? this.lane.client.owner,
       sinceMs: clock.nowMs(),
-      giveUp() {
+      giveUp: () => {
+        if (progress?.() !== before) return this.awaitClient(giveUp, progress);
         refusals.stalled++;
         giveUp();
       },
@@ -211,11 +217,11 @@ export class Work {
   }
 
   /** For an answer that is complete, and waits in the output of its connection. It counts until the request is over. */
-  awaitReading(bytes: number, giveUp: () => void): void {
+  awaitReading(bytes: number, giveUp: () => void, progress: () => number): void {
     if (this.isOver) return;
     this.leaveWindow();
     // A built answer counts already, and only once for all its readers.
-    if (this.mayKeep(this.reading === undefined ? bytes : 0)) this.awaitClient(giveUp);
+    if (this.mayKeep(this.reading === undefined ? bytes : 0)) this.awaitClient(giveUp, progress);
     else giveUp();
   }
 
@@ -283,7 +289,7 @@ export class Work {
     if (this.isOver) return;
     this.isOver = true;
     const { clients, turnEndedMs } = this.parts.turns;
-    const operations = Math.max(1, (this.windowed?.weight ?? 0) / OPERATION_WEIGHT);
+    const { operations } = this;
     const client = this.knownLane?.client;
     clients.noteEnd(client, operations, turnEndedMs);
     if (this.firstClient !== client) clients.noteEnd(this.firstClient, operations, turnEndedMs);

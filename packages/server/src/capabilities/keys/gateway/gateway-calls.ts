@@ -106,7 +106,11 @@ export class GatewayUnaryCall extends GatewayCall implements UnaryCall {
     const { response, answer, work } = this.exchange;
     if (message.length >= LONG_MESSAGE_BYTES) {
       this.respondInParts({ parts: [message], bytes: message.length, isCutAtFields: false }, work);
-      this.endListener?.awaitReading?.(message.length, () => response.destroy());
+      this.endListener?.awaitReading?.(
+        message.length,
+        () => response.destroy(),
+        () => response.socket?.bytesWritten ?? 0,
+      );
     } else if (!this.isOver) {
       this.finished(STATUS.ok);
       sendWhole(response, 200, HEAD, protobufToJson(answer, message));
