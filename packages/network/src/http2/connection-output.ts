@@ -11,6 +11,8 @@ import { FLAG, FRAME, FRAME_HEADER_BYTES, writeFrameHeader, writeUint32 } from '
 import { OUTPUT_BUFFER_BYTES_MAX, OUTPUT_BUFFER_BYTES_MIN, TURN_BYTES_MAX } from './limits.ts';
 
 const NOTHING = Buffer.alloc(0);
+/** Four full frames must fit into a buffer with their headers. Otherwise a quarter of it would stay empty. */
+const SPARE_BYTES = 4 * FRAME_HEADER_BYTES;
 
 export class ConnectionOutput {
   private readonly socket: Duplex;
@@ -70,7 +72,7 @@ export class ConnectionOutput {
     const needed = this.length + bytes;
     if (needed <= OUTPUT_BUFFER_BYTES_MAX) {
       while (this.capacityBytes < needed) this.capacityBytes *= 2;
-      const grown = Buffer.allocUnsafeSlow(this.capacityBytes);
+      const grown = Buffer.allocUnsafeSlow(this.capacityBytes + SPARE_BYTES);
       this.buffer.copy(grown, 0, 0, this.length);
       this.buffer = grown;
       return;
@@ -79,8 +81,7 @@ export class ConnectionOutput {
       this.full.push(this.buffer.subarray(0, this.length));
       this.fullBytes += this.length;
     }
-    // Four full frames must fit with their headers. Otherwise a quarter of each buffer would stay empty.
-    this.buffer = Buffer.allocUnsafeSlow(Math.max(this.capacityBytes + 4 * FRAME_HEADER_BYTES, bytes));
+    this.buffer = Buffer.allocUnsafeSlow(Math.max(this.capacityBytes + SPARE_BYTES, bytes));
     this.length = 0;
   }
 
@@ -120,7 +121,10 @@ export class ConnectionOutput {
     if (bytes === 0) return;
     this.bytesSent += bytes;
     this.usedSinceTick = true;
-    const last = this.buffer.subarray(0, this.length);
+    const view = this.buffer.subarray(0, this.length);
+    // A view that waits in the socket keeps its whole buffer alive.
+    const mayWait = full.length > 0 || socket.writableLength > 0;
+    const last = mayWait && 2 * view.length < this.buffer.length ? new Uint8Array(view) : view;
     if (full.length === 0) {
       writeDirectly(socket, last);
     } else {

@@ -23,7 +23,7 @@ import { DEFAULT_WINDOW_BYTES, ERROR_CODE, FRAME, PREFACE, STREAM_ID_LARGEST } f
 import { HpackEncoder } from './hpack/encoder.ts';
 import type { HeaderList } from './hpack/header-field.ts';
 import { InboundFrames } from './inbound-frames.ts';
-import { type Http2Limits, type KeepaliveLimits, STALLED_TICKS } from './limits.ts';
+import { type Http2Limits, type KeepaliveLimits, SOCKET_COPIES, STALLED_TICKS } from './limits.ts';
 import { PingGuard } from './ping-guard.ts';
 import { ReadGate, type ReadingPace } from './read-gate.ts';
 import { RequestBudget } from './request-budget.ts';
@@ -40,8 +40,10 @@ export interface ConnectionHost {
   streamsFreed(): void;
   /** The peer floods the connection, so we read more slowly. Called each time a pause begins. */
   slowedDown(): void;
+  /** There is room for queued DATA. `send` writes it, and may wait for a later turn. */
+  readonly paceSending?: (send: () => void) => void;
   /** The peer has hung up. `end` cancels its open streams, and may wait for a later turn. */
-  paceEnd?(streams: number, end: () => void): void;
+  paceEnd?(end: () => void): void;
   /** Called once. No stream is left; the socket may still be closing. */
   connectionEnded(end: ConnectionEnd): void;
 }
@@ -122,7 +124,7 @@ export class Http2Connection implements Http2StreamOwner {
       this.pace.resume();
       this.gate.outputDrained();
     });
-    this.sender = new SendScheduler(this.output, limits, this.peer, this.pings);
+    this.sender = new SendScheduler(this.output, limits, this.peer, this.pings, options.host.paceSending);
     this.pace = new AnswerPace(this.output, this.sender);
     this.gate = new ReadGate({
       socket,
@@ -264,7 +266,7 @@ export class Http2Connection implements Http2StreamOwner {
   /** What waits for the peer in the socket, and in the streams that have no budget of their own. */
   get unreadBytes(): number {
     if (this.state === 'ended') return 0;
-    let bytes = this.output.unreadBytes;
+    let bytes = SOCKET_COPIES * this.output.unreadBytes;
     if (this.sender.queuedBytes > 0)
       for (const stream of this.streams.all()) if (!stream.hasOwnBudget) bytes += stream.queuedBytes;
     return bytes;
@@ -427,7 +429,7 @@ export class Http2Connection implements Http2StreamOwner {
       if (!this.socket.writableEnded) this.socket.end();
     };
     if (this.host.paceEnd === undefined || this.streams.size === 0) finish();
-    else this.host.paceEnd(this.streams.size, finish);
+    else this.host.paceEnd(finish);
   }
 
   private finish(end: ConnectionEnd, streamCode: number): void {

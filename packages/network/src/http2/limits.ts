@@ -149,13 +149,16 @@ export const TURN_BYTES_MAX = 256 * 1024;
 /** A full socket keeps the bytes of one turn. So turns are smaller while full ones could take this share of `listenerQueueBytesMax`. */
 export const CROWDED_QUEUE_SHARE = 1 / 4;
 export const CROWDED_TURN_BYTES = 64 * 1024;
+/** Bytes that wait in a socket count so many times, because TLS keeps an encrypted copy. */
+export const SOCKET_COPIES = 2;
 /** A peer has stopped reading if DATA has waited for so many ticks, and none has left. */
 export const STALLED_TICKS = 4;
 /** The outgoing buffer's sizes: a connection begins with the first and doubles it up to the second. */
 export const OUTPUT_BUFFER_BYTES_MIN = 2 * 1024;
 export const OUTPUT_BUFFER_BYTES_MAX = 64 * 1024;
-/** So many connections begin or end in one turn. An end cancels all calls, so fewer end if each has `MANY_STREAMS`. */
+/** So many connections begin or end in one turn, and so many send queued DATA. */
 export const TURN_CONNECTIONS_MAX = 32;
+/** An end cancels all calls. So fewer connections end in a turn if each has `MANY_STREAMS`. */
 export const TURN_LARGE_ENDS_MAX = 8;
 export const MANY_STREAMS = 8;
 /** How often connections check their deadlines. */

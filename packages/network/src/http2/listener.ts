@@ -60,6 +60,8 @@ export interface Http2ListenerOptions {
   readonly keepalive?: Partial<KeepaliveLimits>;
   readonly observer?: Http2Observer;
   readonly paceReading?: ReadingPace;
+  /** The bytes that wait in full sockets have risen by so many. Negative: they have fallen. */
+  readonly onSocketBytes?: (more: number) => void;
   /** Default: the system's. */
   readonly clock?: TimerClock;
 }
@@ -117,11 +119,13 @@ class Listener implements Http2Listener {
   private readonly flusher: TurnFlusher;
   private readonly turns: FairTurns;
   private readonly inCrowd: CrowdPace;
+  private readonly amongSenders: CrowdPace;
   private readonly amongLargeEnds: CrowdPace;
   private readonly undecided = new Set<UndecidedSocket>();
   /** Kept until their sockets are closed; some have ended before. */
   private readonly connections = new Set<Http2Connection>();
   private readonly timer: Timer;
+  private socketBytes = 0;
   private stopping = false;
   private whenEmpty: (() => void)[] = [];
   private readonly tally = new Tally(this.connections);
@@ -139,6 +143,7 @@ class Listener implements Http2Listener {
     const paceOf = (stepsMax: number): CrowdPace =>
       this.clock === SYSTEM_CLOCK ? pace(stepsMax) : (_, step) => step();
     this.inCrowd = paceOf(TURN_CONNECTIONS_MAX);
+    this.amongSenders = paceOf(TURN_CONNECTIONS_MAX);
     this.amongLargeEnds = paceOf(TURN_LARGE_ENDS_MAX);
     this.timer = this.clock.setInterval(() => this.tick(), TICK_MS);
     this.timer.unref();
@@ -203,11 +208,8 @@ class Listener implements Http2Listener {
         streamOpened: this.options.onStream,
         streamsFreed: ignore,
         slowedDown: () => this.options.observer?.slowedDown?.(socket),
-        paceEnd: (streams, end) =>
-          (streams < MANY_STREAMS ? this.inCrowd : this.amongLargeEnds)(
-            { remoteAddress: connection.peerAddress },
-            end,
-          ),
+        paceSending: (send) => this.amongSenders(socket as Socket, send),
+        paceEnd: (end) => this.paceEnd(connection, end),
         connectionEnded: (end) => this.options.observer?.connectionEnded(end),
       },
       limits: this.limits,
@@ -227,9 +229,14 @@ class Listener implements Http2Listener {
     connection.receive(firstBytes);
   }
 
+  private paceEnd({ openStreams, peerAddress }: Http2Connection, end: () => void): void {
+    (openStreams < MANY_STREAMS ? this.inCrowd : this.amongLargeEnds)({ remoteAddress: peerAddress }, end);
+  }
+
   private forgetConnection(connection: Http2Connection): void {
     this.connections.delete(connection);
     this.tally.takeOver(connection);
+    if (this.connections.size === 0) this.reportSocketBytes();
     this.settleWhenEmpty();
   }
 
@@ -253,6 +260,14 @@ class Listener implements Http2Listener {
     for (const { output } of this.connections)
       output.turnBytesMax = isCrowded ? CROWDED_TURN_BYTES : TURN_BYTES_MAX;
     if (busyCount > 0) this.dropSlowestReaders();
+    this.reportSocketBytes();
+  }
+
+  private reportSocketBytes(): void {
+    const before = this.socketBytes;
+    this.socketBytes = 0;
+    for (const { output } of this.connections) this.socketBytes += output.unreadBytes;
+    if (this.socketBytes !== before) this.options.onSocketBytes?.(this.socketBytes - before);
   }
 
   private dropSlowestReaders(): void {
@@ -266,7 +281,7 @@ class Listener implements Http2Listener {
     let excessBytes = readers.reduce((sum, { bytes }) => sum + bytes, -this.limits.listenerQueueBytesMax);
     if (excessBytes <= 0) return;
     for (const { connection, bytes } of readers.sort((a, b) => b.ticks - a.ticks || b.bytes - a.bytes)) {
-      if (bytes > 0) connection.dropReader();
+      if (bytes > 0) this.paceEnd(connection, () => connection.dropReader());
       excessBytes -= bytes;
       if (excessBytes <= 0) return;
     }

@@ -20,6 +20,8 @@ export class SendScheduler {
   readonly probe: BandwidthProbe;
   private readonly peer: PeerSettings;
   private readonly pings: PingGuard;
+  private readonly takeTurn: (send: () => void) => void;
+  private awaitsTurn = false;
   /** The peer's window for all streams together. */
   private window = DEFAULT_WINDOW_BYTES;
   /** Streams whose queued DATA waits only for `window` or the socket, in the order of their turns. */
@@ -37,7 +39,14 @@ export class SendScheduler {
   /** Whether bytes waited at the last tick, or much DATA had left before it. */
   isBusy = false;
 
-  constructor(output: ConnectionOutput, limits: Http2Limits, peer: PeerSettings, pings: PingGuard) {
+  constructor(
+    output: ConnectionOutput,
+    limits: Http2Limits,
+    peer: PeerSettings,
+    pings: PingGuard,
+    takeTurn = (send: () => void): void => send(),
+  ) {
+    this.takeTurn = takeTurn;
     this.output = output;
     this.limits = limits;
     this.probe = new BandwidthProbe(output);
@@ -134,6 +143,13 @@ export class SendScheduler {
 
   /** Sends one frame for each waiting stream in turn, as far as window and socket allow. */
   sendReady(): void {
+    if (this.ready.size === 0 || this.awaitsTurn || this.window <= 0 || !this.output.hasRoom) return;
+    this.awaitsTurn = true;
+    this.takeTurn(() => this.sendFrames());
+  }
+
+  private sendFrames(): void {
+    this.awaitsTurn = false;
     const { ready, output } = this;
     while (ready.size > 0) {
       for (const stream of ready) {

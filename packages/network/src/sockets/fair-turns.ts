@@ -10,8 +10,10 @@ import { atTurnEnd } from '../timers/turn-end.ts';
 export const TURN_REQUESTS_MAX = 500;
 /** The same for a greedy connection while others are active. */
 export const GREEDY_TURN_REQUESTS = 16;
-/** Requests of all connections in one turn. Beyond them, each connection gets one more. */
+/** Requests of all connections in one turn. Beyond them, each connection gets one more, and then waits in line. */
 export const CROWDED_TURN_REQUESTS = 2_000;
+/** The connections in that line get so many requests of a turn. The rest is for new requests. */
+export const LINE_TURN_REQUESTS = 500;
 /** If other work makes turns long, greedy connections together still get this rate. */
 const GREEDY_REQUESTS_A_MS = 10;
 /** How long a connection counts as greedy, or as active. */
@@ -29,7 +31,7 @@ export class TurnShare {
   greedyUntilMs = Number.NEGATIVE_INFINITY;
   readonly onRenewed: () => void;
 
-  /** @param onRenewed is called at the end of each turn in which the share was used up */
+  /** @param onRenewed is called at the end of a turn, after the share was used up */
   constructor(onRenewed: () => void) {
     this.onRenewed = onRenewed;
   }
@@ -43,6 +45,8 @@ export class FairTurns {
   private readonly clock: Pick<TimerClock, 'nowMs' | 'defer'>;
   /** The connections with requests in this turn. */
   private active: TurnShare[] = [];
+  /** Oldest first. */
+  private readonly crowdedOut = new Set<TurnShare>();
   private turnRequests = 0;
   private lastTurnEndedMs = 0;
   /** When a connection that is not greedy last had a request. */
@@ -70,10 +74,9 @@ export class FairTurns {
     const turnMs = nowMs - this.lastTurnEndedMs;
     this.lastTurnEndedMs = nowMs;
     const usedUp: TurnShare[] = [];
-    const crowdedOut: TurnShare[] = [];
     for (const share of this.active) {
       if (share.requests >= share.requestsMax) usedUp.push(share);
-      else if (share.isCrowdedOut) crowdedOut.push(share);
+      else if (share.isCrowdedOut) this.crowdedOut.add(share);
       else if (nowMs >= share.greedyUntilMs) {
         share.requestsMax = TURN_REQUESTS_MAX;
         this.lastModest = share;
@@ -84,7 +87,12 @@ export class FairTurns {
     }
     this.active = [];
     this.turnRequests = 0;
-    for (const share of crowdedOut) share.onRenewed();
+    for (const share of this.crowdedOut) {
+      // These requests have scheduled the next `endTurn`.
+      if (this.turnRequests >= LINE_TURN_REQUESTS) break;
+      this.crowdedOut.delete(share);
+      share.onRenewed();
+    }
     for (const share of usedUp) {
       const shortTurn = Math.max(GREEDY_TURN_REQUESTS, (turnMs * GREEDY_REQUESTS_A_MS) / usedUp.length);
       share.requestsMax = this.hasRivals(share) ? Math.min(shortTurn, TURN_REQUESTS_MAX) : TURN_REQUESTS_MAX;

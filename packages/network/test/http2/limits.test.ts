@@ -17,6 +17,7 @@ import {
   PROBE_WAIT_MS_MAX,
   SERVER_LIMITS,
   STALLED_TICKS,
+  TURN_CONNECTIONS_MAX,
 } from '../../src/http2/limits.ts';
 import { createHttp2Listener } from '../../src/http2/listener.ts';
 import { OVERHEAD_MICROSECONDS } from '../../src/http2/read-gate.ts';
@@ -338,7 +339,9 @@ describe('peers that do not read', () => {
   /** Each connection has one stream, without a window, whose answer has so many bytes. */
   function readers(t: TestContext, sizes: readonly number[]) {
     const streams: Http2Stream[] = [];
+    const reported: number[] = [];
     const listener = createHttp2Listener({
+      onSocketBytes: (more) => reported.push(more),
       limits: { listenerQueueBytesMax: 4_000 },
       onStream(stream) {
         stream.write(Buffer.alloc(sizes[streams.push(stream) - 1]!));
@@ -362,14 +365,15 @@ describe('peers that do not read', () => {
       streams,
       sockets,
       read,
+      reported,
       closed: () => sockets.map(({ writableEnded }) => writableEnded),
     };
   }
 
   it('listenerQueueBytesMax: bytes that wait in a socket count too', async (t) => {
-    const { listener, sockets } = crowd(t, 2, 1, Buffer.alloc(3_000));
+    const { listener, sockets } = crowd(t, 2, 1, Buffer.alloc(1_500));
     for (const socket of sockets) socket.stuck = true;
-    await until(() => sockets.every(({ writableLength }) => writableLength > 3_000));
+    await until(() => sockets.every(({ writableLength }) => writableLength > 1_500));
     listener.tick();
     listener.tick();
     assert.equal(sockets.filter(({ destroyed }) => destroyed).length, 1);
@@ -395,6 +399,27 @@ describe('peers that do not read', () => {
     assert.deepEqual(closed(), [false, false]);
   });
 
+  it('the bytes of a full socket are reported until it has closed', async (t) => {
+    const { listener, sockets, read, reported } = readers(t, [1_500]);
+    sockets[0]!.stuck = true;
+    read(0, 1_500);
+    await until(() => sockets[0]!.writableNeedDrain);
+    const bytes = sockets[0]!.writableLength;
+    listener.tick();
+    listener.destroy();
+    await until(() => reported.length === 2);
+    assert.deepEqual(reported, [bytes, -bytes]);
+  });
+
+  it('TURN_CONNECTIONS_MAX: a crowd gets its queued answers over several turns', async (t) => {
+    const { streams, read } = readers(t, Array(100).fill(10));
+    await until(() => streams.length === 100);
+    for (const at of streams.keys()) read(at, 10);
+    const served = () => streams.filter(({ queuedBytes }) => queuedBytes === 0).length;
+    assert.equal(served(), TURN_CONNECTIONS_MAX);
+    await until(() => served() === 100);
+  });
+
   it('CROWDED_TURN_BYTES: a full socket keeps less while many connections are busy', async (t) => {
     const { listener, streams, sockets, read } = readers(t, [1_000_000]);
     streams[0]!.hasOwnBudget = true;
@@ -403,6 +428,18 @@ describe('peers that do not read', () => {
     read(0, 1_000_000);
     await until(() => sockets[0]!.writableLength >= CROWDED_TURN_BYTES);
     assert.ok(sockets[0]!.writableLength < 2 * CROWDED_TURN_BYTES);
+  });
+
+  it('a small frame behind a full socket keeps no large buffer alive', () => {
+    const peer = new RawPeer().greet();
+    peer.socket.stuck = true;
+    peer.send(request(1, END));
+    for (const bytes of [40_000, 10]) {
+      peer.streams[0]!.stream.write(Buffer.alloc(bytes));
+      peer.endTurn();
+    }
+    peer.socket.release();
+    assert.ok(peer.socket.written.at(-1)!.buffer.byteLength < 100);
   });
 
   it('STALLED_TICKS: a dropped answer closes its connection only if the peer reads nothing', (t) => {

@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
+  CROWDED_TURN_REQUESTS,
   FairTurns,
   GREEDY_TURN_REQUESTS,
+  LINE_TURN_REQUESTS,
   REMEMBERED_MS,
   TURN_REQUESTS_MAX,
   TurnShare,
@@ -55,4 +57,21 @@ test('a connection gets full turns again after its burst', () => {
   turn([FLOOD, 1]);
   turn([1, 1], 2 * REMEMBERED_MS);
   assert.deepEqual(turn([400, 1]), [400, 1]);
+});
+
+test('connections that were crowded out go on in their order, over several turns', () => {
+  const deferred: (() => void)[] = [];
+  const turns = new FairTurns({ nowMs: () => 0, defer: (job) => deferred.push(job) });
+  const renewed: number[] = [];
+  for (let at = -CROWDED_TURN_REQUESTS; at < 3 * LINE_TURN_REQUESTS; at++) {
+    const share = new TurnShare(() => {
+      renewed.push(at);
+      turns.spend(share);
+    });
+    turns.spend(share);
+  }
+  for (const turn of [1, 2, 3]) {
+    deferred.shift()!();
+    assert.deepEqual(renewed, [...Array(turn * LINE_TURN_REQUESTS).keys()]);
+  }
 });

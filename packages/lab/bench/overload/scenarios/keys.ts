@@ -103,6 +103,11 @@ export function keys(scale: number): Scenario {
           client.etcd(RPC.transaction, { success: [{ request_range: nearlyAll(turn) }] }),
       },
       'stalled-lists': { loops: 50, stalls: true, step: list },
+      'crowd-gets': {
+        loops: 2_000,
+        connections: 2_000,
+        step: (client) => client.etcd(RPC.range, { key: 'large' }),
+      },
       'stalled-gets': unread((client) => client.etcd(RPC.range, { key: 'large' })),
       'stalled-pages': unread((client, turn) => client.etcd(RPC.range, { ...LARGE_SPAN, limit: 1 + turn })),
       'stalled-streams': unread((client) => client.etcd(RPC.rangeStream, LARGE_SPAN)),

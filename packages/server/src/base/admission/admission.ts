@@ -140,6 +140,11 @@ export class Admission {
     return this.parts.budget.heldBytes + this.standingBudget.heldBytes;
   }
 
+  /** For answers that wait in full sockets after their requests have ended. `more` may be negative. */
+  countSocketBytes(more: number): void {
+    this.parts.budget.countOwnerless(more);
+  }
+
   /** For bytes that have no request yet, or none any more. They count for their address. */
   readonly memory = {
     /** @returns false if the address now has more than its share */

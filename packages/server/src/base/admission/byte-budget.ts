@@ -25,6 +25,7 @@ export class ByteBudget {
   readonly stalls = new Set<LimitedWait>();
   private readonly clock: TimerClock;
   private sharedBytes = 0;
+  private ownerlessBytes = 0;
   private readonly byOwner = new Map<string, number>();
   /** Its bytes count neither for its owner nor in `sharedBytes`. */
   private overdrawn: ByteHolding | undefined;
@@ -39,7 +40,7 @@ export class ByteBudget {
   }
 
   get heldBytes(): number {
-    return this.sharedBytes + (this.overdrawn?.bytes ?? 0);
+    return this.sharedBytes + this.ownerlessBytes + (this.overdrawn?.bytes ?? 0);
   }
 
   get waitingCount(): number {
@@ -67,6 +68,12 @@ export class ByteBudget {
     this.grantSoon();
   }
 
+  /** These bytes shrink the budget of all owners, by half at most. */
+  countOwnerless(more: number): void {
+    this.ownerlessBytes += more;
+    if (more < 0) this.grantSoon();
+  }
+
   /** Counts more bytes of a holding. Ask `hasRoom` before the next ones. */
   grow(holding: ByteHolding, bytes: number): void {
     holding.bytes += bytes;
@@ -83,7 +90,7 @@ export class ByteBudget {
 
   /** Whether bytes that could not wait have used up the budget, and this owner has many of them. */
   isExhaustedBy(owner: string): boolean {
-    return this.sharedBytes > this.bytesMax && this.heldBy(owner) > EXHAUSTING_SHARE * this.bytesMax;
+    return this.freeBytes < 0 && this.heldBy(owner) > EXHAUSTING_SHARE * this.bytesMax;
   }
 
   /** For a holding that has no room. Calls one of the two functions, unless the holding is released first. */
@@ -101,12 +108,16 @@ export class ByteBudget {
     this.grantSoon();
   }
 
+  private get freeBytes(): number {
+    return this.bytesMax - this.sharedBytes - Math.min(this.ownerlessBytes, this.bytesMax / 2);
+  }
+
   private heldBy(owner: string): number {
     return (this.byOwner.get(owner) ?? 0) + (this.overdrawn?.owner === owner ? this.overdrawn.bytes : 0);
   }
 
   private isWithinShare(heldBytes: number): boolean {
-    return heldBytes <= SMALL_BYTES || heldBytes <= this.bytesMax - this.sharedBytes;
+    return heldBytes <= SMALL_BYTES || heldBytes <= this.freeBytes;
   }
 
   private grantSoon(): void {

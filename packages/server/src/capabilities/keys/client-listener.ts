@@ -92,6 +92,7 @@ export async function listenForClients(options: ClientListenerOptions): Promise<
     ...(hasOwnHttpPorts(config) ? {} : { http1Server: http1.server }),
     grpcObserver: options.observer,
     grpcLimits: { messageBytesMax: config.requestBytesMax + MESSAGE_OVERHEAD_BYTES },
+    onSocketBytes: (more) => admission.countSocketBytes(more),
     partialMessages: admission.memory,
     paceReading: (socket, bytes, go) =>
       admission.mayReadOn((socket as Socket).remoteAddress, undefined, bytes, go),
