@@ -305,6 +305,7 @@ export class GrpcUnaryCall extends Call {
       whenDrained: (job) => {
         this.onDrain = job;
       },
+      progress: () => stream.queuedBytes,
       end: () => this.succeed(0),
       abort: () => {
         stream.dropUnread();

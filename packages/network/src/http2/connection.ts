@@ -42,7 +42,7 @@ export interface ConnectionHost {
   slowedDown(): void;
   /** There is room for queued DATA. `send` writes it, and may wait for a later turn. */
   readonly paceSending?: (send: () => void) => void;
-  /** The peer has hung up. `end` cancels its open streams, and may wait for a later turn. */
+  /** `end` cancels the open streams, and may wait for a later turn. */
   paceEnd?(end: () => void): void;
   /** Called once. No stream is left; the socket may still be closing. */
   connectionEnded(end: ConnectionEnd): void;
@@ -274,9 +274,11 @@ export class Http2Connection implements Http2StreamOwner {
 
   /** Ends the connection of a peer that does not read, and frees what waits for it. */
   dropReader(): void {
-    this.fail({ kind: 'limitReached', limit: 'listenerQueueBytesMax' });
-    // The GOAWAY would wait behind the bytes that must be freed.
-    if (this.output.unreadBytes > 0) this.socket.destroy();
+    this.endInTurn(() => {
+      this.fail({ kind: 'limitReached', limit: 'listenerQueueBytesMax' });
+      // The GOAWAY would wait behind the bytes that must be freed.
+      if (this.output.unreadBytes > 0) this.socket.destroy();
+    });
   }
 
   dropUnread(stream: Http2Stream): void {
@@ -424,12 +426,15 @@ export class Http2Connection implements Http2StreamOwner {
   }
 
   private socketClosed(): void {
-    const finish = (): void => {
+    this.endInTurn(() => {
       this.finish({ kind: 'socketClosed', error: this.socketError }, ERROR_CODE.cancel);
       if (!this.socket.writableEnded) this.socket.end();
-    };
-    if (this.host.paceEnd === undefined || this.streams.size === 0) finish();
-    else this.host.paceEnd(finish);
+    });
+  }
+
+  private endInTurn(end: () => void): void {
+    if (this.host.paceEnd === undefined || this.streams.size === 0) end();
+    else this.host.paceEnd(end);
   }
 
   private finish(end: ConnectionEnd, streamCode: number): void {

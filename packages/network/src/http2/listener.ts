@@ -281,7 +281,7 @@ class Listener implements Http2Listener {
     let excessBytes = readers.reduce((sum, { bytes }) => sum + bytes, -this.limits.listenerQueueBytesMax);
     if (excessBytes <= 0) return;
     for (const { connection, bytes } of readers.sort((a, b) => b.ticks - a.ticks || b.bytes - a.bytes)) {
-      if (bytes > 0) this.paceEnd(connection, () => connection.dropReader());
+      if (bytes > 0) connection.dropReader();
       excessBytes -= bytes;
       if (excessBytes <= 0) return;
     }

@@ -61,7 +61,8 @@ export class SendScheduler {
 
   tick(nowMs: number): void {
     const waits = this.queuedBytes + this.output.unreadBytes > 0;
-    this.stalledTicks = waits && this.sentSinceTickBytes === 0 ? this.stalledTicks + 1 : 0;
+    const isStalled = waits && this.sentSinceTickBytes === 0 && !this.awaitsTurn;
+    this.stalledTicks = isStalled ? this.stalledTicks + 1 : 0;
     this.isBusy = waits || this.sentSinceTickBytes >= CROWDED_TURN_BYTES;
     this.sentSinceTickBytes = 0;
     this.probe.tick(nowMs);

@@ -6,6 +6,8 @@ export interface PartSink {
   write(part: Uint8Array): boolean;
   /** Calls back at most once. */
   whenDrained(job: () => void): void;
+  /** Changes when the client reads, also before `whenDrained` calls back. */
+  readonly progress?: () => number;
   end(): void;
   /** Breaks the answer off, so that the client knows that it is incomplete. */
   abort(): void;

@@ -268,7 +268,7 @@ export class Work {
       if (next.done === true) sink.end();
       else if (hasRoom) this.later(sendNext);
       else {
-        this.awaitClient(() => sink.abort());
+        this.awaitClient(() => sink.abort(), sink.progress);
         sink.whenDrained(() => {
           this.awaitClient(undefined);
           this.later(sendNext);

@@ -233,7 +233,10 @@ class StreamedRange {
   }
 
   private awaitClient(): void {
-    this.work.awaitClient(() => this.call.breakOff?.());
+    this.work.awaitClient(
+      () => this.call.breakOff?.(),
+      () => this.call.unsentBytes ?? 0,
+    );
   }
 
   private countFrom(from: Key, done: (count: number) => void): void {
