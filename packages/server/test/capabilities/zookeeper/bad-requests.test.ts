@@ -200,6 +200,12 @@ served('a wrong password gets no session, and leaves the connection of the sessi
   assert.equal((await client.ask(OPCODE.whoAmI, REQUESTS.sync, { path: null })).err, 0);
 });
 
+served('the answer to addAuth has the xid of its request, which Go’s client counts up', async (client) => {
+  client.send(OPCODE.auth, REQUESTS.auth, { type: 0, scheme: 'digest', auth: Buffer.from('a:b') }, 700);
+  await client.ask(OPCODE.whoAmI, REQUESTS.sync, { path: null });
+  assert.ok(client.heard.all.includes('xid 700'));
+});
+
 served('refused authentication ends the connection', async (client) => {
   client.send(OPCODE.auth, REQUESTS.auth, { type: 0, scheme: 'nope', auth: null }, -4);
   assert.equal((await client.reply(-4)).err, -115);

@@ -78,7 +78,6 @@ export interface ClientConnectionHost {
 }
 
 const PING_XID = -2;
-const AUTH_XID = -4;
 const NO_SASL: LoginAnswer = { error: ERROR.ok, token: null };
 const NO_LOGIN =
   'it has not logged in (--zookeeper-require-auth). Use SASL, a certificate, or addAuth digest USER:SECRET';
@@ -368,7 +367,7 @@ export class ClientConnection implements Requester {
     if (!login.isCurrent) {
       this.refuse('revoked', 'its access key was deleted, or its user got or lost the role root');
     } else if (opcode === OPCODE.auth) {
-      this.paceLogin(AUTH_XID, login.addAuth(REQUESTS.auth.read(body)));
+      this.paceLogin(xid, login.addAuth(REQUESTS.auth.read(body)));
     } else if (opcode === OPCODE.sasl) {
       this.paceLogin(xid, this.host.users.offersSasl ? login.sasl(REQUESTS.sasl.read(body).token) : NO_SASL);
     } else if (!login.hasRequiredScheme || (login.isMissing && opcode !== OPCODE.ping)) {
