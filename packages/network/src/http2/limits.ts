@@ -149,7 +149,7 @@ export const TURN_BYTES_MAX = 256 * 1024;
 /** A full socket keeps the bytes of one turn. So turns are smaller while full ones could take this share of `listenerQueueBytesMax`. */
 export const CROWDED_QUEUE_SHARE = 1 / 4;
 export const CROWDED_TURN_BYTES = 64 * 1024;
-/** Bytes that wait in a socket count so many times, because TLS keeps an encrypted copy. */
+/** Bytes that wait in a socket count so many times in `listenerQueueBytesMax`. They also take memory in TLS and in the kernel. */
 export const SOCKET_COPIES = 2;
 /** A peer has stopped reading if DATA has waited for so many ticks, and none has left. */
 export const STALLED_TICKS = 4;

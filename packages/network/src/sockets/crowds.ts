@@ -117,3 +117,47 @@ export function closeInTurns(socket: Duplex & CrowdMember): void {
   socket._destroy = (error, done) =>
     run(socket.readableEnded || error !== null, () => destroy.call(socket, error, done));
 }
+
+/** Passes a large write on in pieces, each after the previous piece has left. The writer sees one write. */
+export function writeInPieces(socket: Duplex, pieceBytes: () => number): void {
+  const { _write: write, _writev: writev } = socket;
+  const writePieces = (chunks: readonly WrittenChunk[], done: (error?: Error | null) => void): void => {
+    const pieces = piecesOf(chunks, pieceBytes());
+    const writeNext = (error?: Error | null): void => {
+      const piece = pieces.next();
+      if (error || piece.done === true) done(error);
+      else writev!.call(socket, piece.value, writeNext);
+    };
+    writeNext();
+  };
+  socket._write = (chunk, encoding, done) => {
+    if (chunk.length <= pieceBytes()) write.call(socket, chunk, encoding, done);
+    else writePieces([{ chunk, encoding }], done);
+  };
+  socket._writev = (chunks, done) => {
+    if (socket.writableLength <= pieceBytes()) writev!.call(socket, chunks, done);
+    else writePieces(chunks, done);
+  };
+}
+
+interface WrittenChunk {
+  readonly chunk: Buffer | string;
+  readonly encoding: BufferEncoding;
+}
+
+function* piecesOf(chunks: readonly WrittenChunk[], pieceBytes: number): Generator<WrittenChunk[], void> {
+  let piece: WrittenChunk[] = [];
+  let room = pieceBytes;
+  for (const { chunk, encoding } of chunks) {
+    let rest = typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk;
+    while (rest.length >= room) {
+      yield [...piece, { chunk: rest.subarray(0, room), encoding }];
+      rest = rest.subarray(room);
+      piece = [];
+      room = pieceBytes;
+    }
+    if (rest.length > 0) piece.push({ chunk: rest, encoding });
+    room -= rest.length;
+  }
+  if (piece.length > 0) yield piece;
+}

@@ -14,3 +14,11 @@ export const HANDSHAKES_MAX = 512;
 
 /** Further handshakes begin in a later turn of the event loop. The answer to a hello takes a millisecond or two. */
 export const HELLOS_A_TURN = 8;
+
+/**
+ * Node keeps up to two encrypted writes of a connection in buffers that never shrink. So large writes go in pieces. The connections of a
+ * port share `PORT_PIECES_BYTES`, and a piece has at least one record.
+ */
+export const PORT_PIECES_BYTES = 16 * 1024 * 1024;
+export const RECORD_BYTES = 16 * 1024;
+export const PIECE_BYTES_MAX = 1024 * 1024;

@@ -7,7 +7,7 @@ import { constants } from 'node:crypto';
 import type { Server, Socket } from 'node:net';
 import { createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { type Dns, SYSTEM_DNS } from '../dns/dns.ts';
-import { pace, whileAccepting } from '../sockets/crowds.ts';
+import { pace, whileAccepting, writeInPieces } from '../sockets/crowds.ts';
 import { CertificateFiles } from './certificate-files.ts';
 import { commonNameOf, isAllowed } from './certificate-names.ts';
 import {
@@ -20,7 +20,14 @@ import {
 } from './handshake-failure.ts';
 import { HandshakePlaces } from './handshake-places.ts';
 import { addressRefusal } from './holder-address.ts';
-import { HANDSHAKE_TIMEOUT_MS, HANDSHAKES_MAX, HELLOS_A_TURN } from './limits.ts';
+import {
+  HANDSHAKE_TIMEOUT_MS,
+  HANDSHAKES_MAX,
+  HELLOS_A_TURN,
+  PIECE_BYTES_MAX,
+  PORT_PIECES_BYTES,
+  RECORD_BYTES,
+} from './limits.ts';
 import { CertificateFailure } from './pem-file.ts';
 import type { TlsConfig } from './tls-config.ts';
 
@@ -61,6 +68,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   const pending = new Set<Socket>();
   const places = new HandshakePlaces((address) => onRefused(address, TOO_MANY));
   const inTurn = pace(HELLOS_A_TURN, whileAccepting());
+  const limitWrites = writeLimiter();
   /** Node does not tell which raw socket a TLS socket uses. Its events run in the async context of the raw socket. */
   const below = new AsyncLocalStorage<{ readonly raw: Socket; readonly freePlace: () => void }>();
   const { server, renewContext } = renewableServer(options, files);
@@ -108,6 +116,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
     const { raw, freePlace } = connection;
     pending.delete(raw);
     freePlace();
+    limitWrites(socket);
     const certificate = config.commonNameIsUser ? socket.getPeerX509Certificate() : undefined;
     options.onSocket(socket, certificate === undefined ? undefined : commonNameOf(certificate), raw);
   };
@@ -127,6 +136,18 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
     abandonHandshakes: () => {
       for (const socket of pending) socket.destroy();
     },
+  };
+}
+
+/** @returns a function that takes each connection of one port */
+function writeLimiter(): (socket: TLSSocket) => void {
+  let connections = 0;
+  const pieceBytes = (): number =>
+    Math.min(PIECE_BYTES_MAX, RECORD_BYTES * Math.ceil(PORT_PIECES_BYTES / RECORD_BYTES / connections));
+  return (socket) => {
+    connections++;
+    socket.once('close', () => connections--);
+    writeInPieces(socket, pieceBytes);
   };
 }
 

@@ -5,9 +5,9 @@ import { once } from 'node:events';
 import { type AddressInfo, connect as connectPlain } from 'node:net';
 import { text as textOf } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
-import { type ConnectionOptions, connect, createSecureContext } from 'node:tls';
+import { type ConnectionOptions, connect, createSecureContext, TLSSocket } from 'node:tls';
 import type { Dns } from '../../src/dns/dns.ts';
-import { HANDSHAKES_MAX, HELLOS_A_TURN } from '../../src/tls/limits.ts';
+import { HANDSHAKES_MAX, HELLOS_A_TURN, PIECE_BYTES_MAX } from '../../src/tls/limits.ts';
 import { SecureDialer } from '../../src/tls/secure-dialer.ts';
 import { createSecureServer } from '../../src/tls/secure-server.ts';
 import type { TlsConfig } from '../../src/tls/tls-config.ts';
@@ -342,4 +342,20 @@ test('T11 more hellos than there are places are all answered, a few in each turn
   assert.deepEqual(new Set(await Promise.all(greetings)), new Set(['welcome undefined']));
   assert.deepEqual(refused.all, []);
   assert.ok(mostInTurn > 0 && mostInTurn <= 2 * HELLOS_A_TURN, `${mostInTurn} hellos in a turn`);
+});
+
+test('large writes reach TLS in pieces, whole and in order', LIMIT, async (t) => {
+  const { authority, ask, server } = await world(t, {}, { keeps: true });
+  const { mock } = t.mock.method(TLSSocket.prototype as Required<TLSSocket>, '_writev');
+  const [long, short] = ['0123456'.repeat(PIECE_BYTES_MAX / 2), 'short'];
+  server.on('secureConnection', (socket: TLSSocket) => {
+    socket.write(short);
+    socket.write(Buffer.from(long).toString('hex'), 'hex');
+    socket.write(short, () => socket.end(Buffer.from(long)));
+  });
+  assert.ok((await ask(authority.issue())).text === `stay${short}${long}${short}${long}`);
+  const sizes = mock.calls.map(({ arguments: [chunks] }) =>
+    chunks.reduce((sum, { chunk }) => sum + chunk.length, 0),
+  );
+  assert.deepEqual([sizes.length, Math.max(...sizes)], [8, PIECE_BYTES_MAX]);
 });
