@@ -25,6 +25,8 @@ import { type GrpcStatus, OK, STATUS, type StatusCode } from './status.ts';
 export type CancelReason = 'cancelledByClient' | 'deadlineExceeded';
 
 export interface EndListener {
+  /** Who has made the call. Empty: not known. */
+  readonly user?: string;
   end(): void;
   /**
    * The call is answered, but the client has not read all of it. `end` follows when it has, or after `giveUp`.
@@ -158,6 +160,7 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
   /** Sends the prefix of a message. */
   protected sendPrefix(messageBytes: number): void {
     this.messagesSent++;
+    this.stream.sendAs(this.endListener?.user ?? '');
     const prefix = Buffer.allocUnsafe(PREFIX_BYTES);
     writePrefix(prefix, 0, messageBytes);
     this.stream.write(prefix);
@@ -189,7 +192,7 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
       stream.dropUnread();
       this.tellEnd();
     };
-    endListener.awaitReading(messageBytes, giveUp, () => stream.queuedBytes);
+    endListener.awaitReading(messageBytes, giveUp, () => stream.progress);
   }
 
   private tellEnd(): void {
@@ -305,7 +308,7 @@ export class GrpcUnaryCall extends Call {
       whenDrained: (job) => {
         this.onDrain = job;
       },
-      progress: () => stream.queuedBytes,
+      progress: () => stream.progress,
       end: () => this.succeed(0),
       abort: () => {
         stream.dropUnread();

@@ -23,7 +23,7 @@ import { DEFAULT_WINDOW_BYTES, ERROR_CODE, FRAME, PREFACE, STREAM_ID_LARGEST } f
 import { HpackEncoder } from './hpack/encoder.ts';
 import type { HeaderList } from './hpack/header-field.ts';
 import { InboundFrames } from './inbound-frames.ts';
-import { type Http2Limits, type KeepaliveLimits, SOCKET_COPIES, STALLED_TICKS } from './limits.ts';
+import { type Http2Limits, type KeepaliveLimits, SOCKET_COPIES, STALLED_TICKS, TICK_MS } from './limits.ts';
 import { PingGuard } from './ping-guard.ts';
 import { ReadGate, type ReadingPace } from './read-gate.ts';
 import { RequestBudget } from './request-budget.ts';
@@ -282,7 +282,9 @@ export class Http2Connection implements Http2StreamOwner {
   }
 
   dropUnread(stream: Http2Stream): void {
-    if (this.sender.stalledTicks >= STALLED_TICKS) this.dropReader();
+    // Small events still leave for a process that has stopped, because its kernel takes them.
+    const silentTicks = (this.clock() - this.nowMs) / TICK_MS;
+    if (Math.max(this.sender.stalledTicks, silentTicks) >= STALLED_TICKS) this.dropReader();
     else this.resetStream(stream, ERROR_CODE.enhanceYourCalm);
   }
 

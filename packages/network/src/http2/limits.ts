@@ -151,7 +151,7 @@ export const CROWDED_QUEUE_SHARE = 1 / 4;
 export const CROWDED_TURN_BYTES = 64 * 1024;
 /** Bytes that wait in a socket count so many times in `listenerQueueBytesMax`. They also take memory in TLS and in the kernel. */
 export const SOCKET_COPIES = 2;
-/** A peer has stopped reading if DATA has waited for so many ticks, and none has left. */
+/** A peer has stopped reading if it has taken no DATA, or sent nothing, for so many ticks. */
 export const STALLED_TICKS = 4;
 /** The outgoing buffer's sizes: a connection begins with the first and doubles it up to the second. */
 export const OUTPUT_BUFFER_BYTES_MIN = 2 * 1024;

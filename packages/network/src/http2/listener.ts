@@ -208,7 +208,8 @@ class Listener implements Http2Listener {
         streamOpened: this.options.onStream,
         streamsFreed: ignore,
         slowedDown: () => this.options.observer?.slowedDown?.(socket),
-        paceSending: (send) => this.amongSenders(socket as Socket, send),
+        paceSending: (send) =>
+          this.amongSenders({ remoteAddress: connection.peerAddress, user: connection.sender.user }, send),
         paceEnd: (end) => this.paceEnd(connection, end),
         connectionEnded: (end) => this.options.observer?.connectionEnded(end),
       },

@@ -21,7 +21,10 @@ export class SendScheduler {
   private readonly peer: PeerSettings;
   private readonly pings: PingGuard;
   private readonly takeTurn: (send: () => void) => void;
-  private awaitsTurn = false;
+  /** Queued DATA waits for `takeTurn`, and not for the peer. */
+  awaitsTurn = false;
+  /** Who got the last large message. Empty: not known. */
+  user = '';
   /** The peer's window for all streams together. */
   private window = DEFAULT_WINDOW_BYTES;
   /** Streams whose queued DATA waits only for `window` or the socket, in the order of their turns. */

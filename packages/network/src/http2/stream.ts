@@ -201,6 +201,16 @@ export class Http2Stream {
     if (!this.closed) this.owner.dropUnread(this);
   }
 
+  /** The connections of one user share their turns for queued DATA. */
+  sendAs(user: string): void {
+    this.sender.user = user;
+  }
+
+  /** Changes when the peer reads. While the delay is ours it is NaN, which differs from every value. */
+  get progress(): number {
+    return this.sender.awaitsTurn && this.sendWindow > 0 ? Number.NaN : this.queuedBytes;
+  }
+
   /** True from a write that returned false until `onWritable`. */
   get isFull(): boolean {
     return this.roomDenied;

@@ -17,13 +17,14 @@ export const ACCEPTED_A_SERVED = 32;
 /** Steps that pause while connections are accepted still get a turn after this time. */
 export const PAUSE_MS_MAX = 100;
 
-type CrowdMember = Partial<Pick<Socket, 'remoteAddress'>>;
+type CrowdMember = Partial<Pick<Socket, 'remoteAddress'>> & { readonly user?: string };
 type Step = () => void;
 export type CrowdPace = (socket: CrowdMember, step: Step) => void;
 
-const sourceOfMember = (socket: CrowdMember): string => sourceOf(socket.remoteAddress ?? '');
+const sourceOfMember = (socket: CrowdMember): string =>
+  socket.user ? `user ${socket.user}` : sourceOf(socket.remoteAddress ?? '');
 
-/** Addresses take turns, and the steps of each keep their order. */
+/** Users take turns, or addresses where the user is not known. The steps of each keep their order. */
 class WaitingSteps {
   /** The first in the map is next. */
   readonly bySource = new Map<string, Step[]>();

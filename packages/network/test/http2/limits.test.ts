@@ -414,9 +414,15 @@ describe('peers that do not read', () => {
   it('TURN_CONNECTIONS_MAX: a crowd gets its queued answers over several turns', async (t) => {
     const { streams, read } = readers(t, Array(100).fill(10));
     await until(() => streams.length === 100);
+    streams[99]!.sendAs('quiet');
+    const quiet = new Promise<number>((resolve) => {
+      streams[99]!.onEmpty = () => resolve(served());
+    });
     for (const at of streams.keys()) read(at, 10);
     const served = () => streams.filter(({ queuedBytes }) => queuedBytes === 0).length;
     assert.equal(served(), TURN_CONNECTIONS_MAX);
+    assert.ok(Number.isNaN(streams[98]!.progress), 'a wait in the line is no stall');
+    assert.equal(await quiet, TURN_CONNECTIONS_MAX + 2, 'another user does not wait for the crowd');
     await until(() => served() === 100);
   });
 

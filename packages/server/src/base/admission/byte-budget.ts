@@ -68,7 +68,7 @@ export class ByteBudget {
     this.grantSoon();
   }
 
-  /** These bytes shrink the budget of all owners, by half at most. */
+  /** These bytes shrink only the shares of owners that hold much. */
   countOwnerless(more: number): void {
     this.ownerlessBytes += more;
     if (more < 0) this.grantSoon();
@@ -90,7 +90,7 @@ export class ByteBudget {
 
   /** Whether bytes that could not wait have used up the budget, and this owner has many of them. */
   isExhaustedBy(owner: string): boolean {
-    return this.freeBytes < 0 && this.heldBy(owner) > EXHAUSTING_SHARE * this.bytesMax;
+    return this.sharedBytes > this.bytesMax && this.heldBy(owner) > EXHAUSTING_SHARE * this.bytesMax;
   }
 
   /** For a holding that has no room. Calls one of the two functions, unless the holding is released first. */
@@ -108,16 +108,14 @@ export class ByteBudget {
     this.grantSoon();
   }
 
-  private get freeBytes(): number {
-    return this.bytesMax - this.sharedBytes - Math.min(this.ownerlessBytes, this.bytesMax / 2);
-  }
-
   private heldBy(owner: string): number {
     return (this.byOwner.get(owner) ?? 0) + (this.overdrawn?.owner === owner ? this.overdrawn.bytes : 0);
   }
 
   private isWithinShare(heldBytes: number): boolean {
-    return heldBytes <= SMALL_BYTES || heldBytes <= this.freeBytes;
+    if (heldBytes <= SMALL_BYTES) return true;
+    const ownerlessBytes = heldBytes > EXHAUSTING_SHARE * this.bytesMax ? this.ownerlessBytes : 0;
+    return heldBytes <= this.bytesMax - this.sharedBytes - ownerlessBytes;
   }
 
   private grantSoon(): void {

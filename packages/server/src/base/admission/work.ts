@@ -58,6 +58,10 @@ export class Work {
     this.hasBegun = false;
   }
 
+  get user(): string {
+    return this.requester.user;
+  }
+
   get isUrgent(): boolean {
     return this.requester.kind.isUrgent === true;
   }
