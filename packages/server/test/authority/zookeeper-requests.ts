@@ -21,7 +21,7 @@ type Call = keyof typeof OPCODE;
 const ALL = 31;
 /** The server closes the connection after its answer. */
 const ENDING_CALLS = ['closeSession', 'check'];
-const FIXED_XIDS: Partial<Record<Call, number>> = { ping: -2, auth: -4 };
+const FIXED_XIDS: Partial<Record<Call, number>> = { ping: -2 };
 export const aclEntry = (user: string, permissions = ALL) => ({
   scheme: 'digest',
   id: digestOf(user),
