@@ -11,11 +11,18 @@ export interface VolumeSpace {
 /** ramfs and some file systems of FUSE report no size. That does not make them full. */
 const WITHOUT_SIZE: VolumeSpace = { totalBytes: 2 ** 50, freeBytes: 2 ** 50 };
 
-export function spaceIn({ blocks, bavail, bsize, files, ffree }: StatsFs): VolumeSpace {
+/** Older releases of Node lack `frsize`. */
+type VolumeFigures = Pick<StatsFs, 'blocks' | 'bavail' | 'bsize' | 'files' | 'ffree'> & {
+  readonly frsize?: number;
+};
+
+export function spaceIn({ blocks, bavail, bsize, frsize, files, ffree }: VolumeFigures): VolumeSpace {
   if (blocks === 0) return WITHOUT_SIZE;
   // A file system that makes inodes on demand reports none.
   const hasInodes = files === 0 || ffree > Math.min(files / 100, 10_000);
-  return { totalBytes: blocks * bsize, freeBytes: hasInodes ? bavail * bsize : 0 };
+  // `bsize` is the best size of a transfer. On virtiofs that is 256 blocks.
+  const blockBytes = frsize || bsize;
+  return { totalBytes: blocks * blockBytes, freeBytes: hasInodes ? bavail * blockBytes : 0 };
 }
 
 /** @throws Error of the file system */

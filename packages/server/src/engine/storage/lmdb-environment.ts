@@ -2,13 +2,14 @@
  * One LMDB environment: a single file with all tables. Keys are prefixed with the number of their table. Every
  * transaction is synced; no setting trades durability for speed.
  */
-import { closeSync, fstatSync, fsync, fsyncSync, openSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { closeSync, fstatSync, fsync, fsyncSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { open as openFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { latin1Decode, useLatin1Decoder } from '@synod/consensus';
 import { type BackendReader, type Row, type ScanOptions, TABLE, type Table } from '@synod/coordination';
 import { open, type RootDatabase } from 'lmdb';
+import { spaceNow } from '../../base/disk/volume-space.ts';
 import { type OverlayWrite, REMOVED } from './overlay.ts';
 import { allowsSum, encodeSum, rowSum, SUM_KEY, SUM_TABLE } from './store-sum.ts';
 
@@ -327,8 +328,7 @@ async function reasonOf(error: unknown): Promise<Error> {
 
 /** LMDB reports a write that a full disk cut short as an input/output error. Name the real cause for operators. */
 export function inPlainWords(reason: Error, directory: string): Error {
-  const { bavail, bsize } = statfsSync(directory);
-  const freeBytes = bavail * bsize;
+  const { freeBytes } = spaceNow(directory);
   if (freeBytes > FULL_DISK_FREE_BYTES_MAX) return reason;
   const message = `no space left on the device: ${freeBytes} bytes free (${reason.message})`;
   return Object.assign(new Error(message, { cause: reason }), { code: 'ENOSPC' });

@@ -2,6 +2,7 @@
 import { open, readdir, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { makeDirectory, replaceFile } from '@synod/network/files/durable-files.ts';
+import { spaceIn } from '../../../base/disk/volume-space.ts';
 import { BackupProblem } from '../backup-problem.ts';
 import type { BackupTarget, FileSpan, TargetFile } from './backup-target.ts';
 
@@ -61,8 +62,8 @@ export class DirectoryTarget implements BackupTarget {
   private async needRoom(bytes: number): Promise<void> {
     const { keptFree, address } = this;
     if (!keptFree?.devices.includes((await stat(address)).dev)) return;
-    const { bavail, bsize } = await statfs(address);
-    if (bavail * bsize - bytes < keptFree.bytes)
+    const { freeBytes } = spaceIn(await statfs(address));
+    if (freeBytes - bytes < keptFree.bytes)
       throw new Error(
         `it is on the member's own disk, where ${keptFree.bytes} bytes must stay free. Back up to another disk, or keep fewer backups`,
       );

@@ -13,7 +13,8 @@ import type { MemberList } from '@synod/coordination/service/service-api.ts';
 import { HISTORY_MS, type LoadSample, type OverviewFacts } from '@synod/dashboard/api/calls.ts';
 import { byName, type MemberVitals } from '@synod/dashboard/glance/glance.ts';
 import { connectedPeers, GLANCE_METRICS } from '@synod/dashboard/glance/member-load.ts';
-import { releaseVersion } from '../../../base/release/release-version.ts';
+import { spaceIn } from '../../../base/disk/volume-space.ts';
+import { releaseName, releaseVersion } from '../../../base/release/release-version.ts';
 import type { DashboardPart } from '../../../host/contract/capability.ts';
 import type { Host } from '../../../host/host.ts';
 import type { MemberConfig } from '../../../host/member-config.ts';
@@ -75,7 +76,8 @@ export class MemberReports {
       health,
       members: members
         .map(({ id, name, isLearner, peerUrls }, at) => {
-          const { isReachable, vitals } = reports[at]!;
+          const { isReachable, vitals: reported } = reports[at]!;
+          const vitals = reported && { ...reported, version: releaseName(reported.version) };
           return { id, name: name || id, isLearner, peerUrls, isReachable, vitals };
         })
         .sort(byName),
@@ -110,7 +112,7 @@ export class MemberReports {
       revision: service.revision,
       version: this.version,
       load: this.history.latest,
-      diskBytesFree: disk && disk.bavail * disk.bsize,
+      diskBytesFree: disk?.blocks ? spaceIn(disk).freeBytes : undefined,
       uptimeSeconds: process.uptime(),
       dashboardUrl: urlForBrowsers(this.host.config),
       ...Object.assign({}, ...ofCapabilities),
