@@ -21,5 +21,9 @@ export function isLocalProgram(
   if (!isUnixSocket && !isLoopback) return false;
   if (pages === 'all') return true;
   const { origin, 'sec-fetch-site': site = 'none', 'sec-fetch-dest': destination = 'document' } = headers;
-  return origin === undefined && destination === 'document' && (pages === 'links' || site === 'none');
+  // A browser that follows a link to video or audio fetches the file again for its player.
+  const isPlayer = site === 'same-origin' && (destination === 'video' || destination === 'audio');
+  return (
+    origin === undefined && (destination === 'document' || isPlayer) && (pages === 'links' || site === 'none')
+  );
 }

@@ -1,7 +1,9 @@
 /** What clients of S3 rely on besides status and code, and what a full store does with its trash. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { after, test } from 'node:test';
+import { scratchDirectory } from '../../cli/synod-process.ts';
 import type { Fields } from './door-client.ts';
 import { serveDoors, synod } from './served-doors.ts';
 
@@ -46,6 +48,46 @@ test('both doors serve a stored page with the same policy', async () => {
       [headers['content-security-policy'], headers['x-content-type-options']],
       ['sandbox allow-downloads', 'nosniff'],
     );
+});
+
+test('only video and audio keep their origin, which the player of a browser needs', async () => {
+  const media = ['video/mp4', 'Audio/X-WAV', 'video/webm;codecs=vp8,opus', 'application/ogg'];
+  const others = [
+    'image/svg+xml',
+    'video/x+xml',
+    'video/mp4,text/html',
+    'video/mp4;a=b, text/html',
+    'text/html;video/mp4',
+  ];
+  for (const type of [...media, ...others]) {
+    await s3.ok('PUT /team/typed', { 'content-type': type });
+    const policy = `sandbox allow-downloads${media.includes(type) ? ' allow-same-origin' : ''}`;
+    for (const { headers } of [
+      await dav.ok('GET /team/typed'),
+      await s3.ok('GET /team/typed'),
+      await s3.ok(`GET /team/empty?response-content-type=${encodeURIComponent(type)}`),
+    ])
+      assert.equal(headers['content-security-policy'], policy, type);
+  }
+});
+
+test('without access keys, the player of an opened file may fetch it, and that of another page may not', async () => {
+  for (const door of [s3, dav])
+    for (const [site, status] of Object.entries({
+      'same-origin': 200,
+      'same-site': 403,
+      'cross-site': 403,
+    })) {
+      const headers = { 'sec-fetch-dest': 'video', 'sec-fetch-site': site };
+      assert.equal((await door.send('GET /team/empty', headers)).status, status, site);
+    }
+});
+
+test('a file from the command line gets the content type of its name', async (t) => {
+  const path = `${scratchDirectory(t)}/film`;
+  writeFileSync(path, 'frames');
+  await synod(endpoint, `files cp ${path} files:team/film.mp4`);
+  assert.equal((await s3.ok('GET /team/film.mp4')).headers['content-type'], 'video/mp4');
 });
 
 test('F17 the trash of a file that is rewritten often gives way, and that of other buckets stays', async () => {

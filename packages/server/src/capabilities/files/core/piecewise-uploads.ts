@@ -4,6 +4,8 @@ import { PassThrough } from 'node:stream';
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
+import mime from 'mime/lite';
+import { ATTRIBUTE } from '../exchange/attribute-names.ts';
 
 const UPLOADS_MAX = 64;
 const IDLE_MS = 60_000;
@@ -62,8 +64,10 @@ export class PiecewiseUploads {
     const id = randomUUID();
     const source = new PassThrough();
     const hash = createHash('md5');
+    const type = mime.getType(key);
+    const attributes = type === null ? {} : { [ATTRIBUTE.contentType]: type };
     const written = files.write(source, (body) =>
-      files.change('put', { bucket, key, body, etag: hash.digest('hex'), attributes: {} }),
+      files.change('put', { bucket, key, body, etag: hash.digest('hex'), attributes }),
     );
     // The next piece gets a failure, if one comes.
     written.catch(() => {});

@@ -12,6 +12,15 @@ export const PAGE_POLICY = {
   'x-content-type-options': 'nosniff',
 } as const;
 
+/** A browser's player fetches the file again, which fails without an origin. Scripts and forms stay forbidden. */
+const MEDIA_POLICY = {
+  ...PAGE_POLICY,
+  'content-security-policy': 'sandbox allow-downloads allow-same-origin',
+} as const;
+
+/** No `+xml`, which makes a document. No second slash, because a browser takes the last type of a list. */
+const MEDIA_TYPE = /^((audio|video)\/[\w.-]+|application\/ogg)\s*(;[^/]*)?$/i;
+
 /** From `start` to before `end`. */
 export interface FileRange {
   readonly start: number;
@@ -37,7 +46,7 @@ export async function sendFile(
     etag: quotedEtag(file),
     'last-modified': httpDate(shownMs),
     ...download.headers,
-    ...PAGE_POLICY,
+    ...(MEDIA_TYPE.test(String(download.headers['content-type'])) ? MEDIA_POLICY : PAGE_POLICY),
   };
   if (isNotModified((name) => exchange.header(name), { ...file, shownMs })) {
     const { etag, expires, 'cache-control': caching, 'last-modified': modified } = headers;
