@@ -11,7 +11,7 @@ import type { Catalogue } from './catalogue.ts';
 import type { CatalogueCommand, CheckAtIndex } from './catalogue-commands.ts';
 import type { CatalogueCheck } from './catalogue-records.ts';
 import { type CheckRenewal, decodeCheckRenewal, encodeCheckRenewalAnswer } from './check-renewal.ts';
-import { isExpired, UNREACHABLE } from './check-texts.ts';
+import { isExpired, UNCHECKED, UNREACHABLE } from './check-texts.ts';
 import { onNode, type Stored } from './record-table.ts';
 
 /** A member counts as silent when the leader has had no link to it for so long. */
@@ -132,6 +132,7 @@ class CheckSupervision implements LeaderWork {
       })
       .sort();
     const isNews = silent.length !== known.length || silent.some((member, at) => member !== known[at]);
+    if (isNews) this.discardResults(known.filter((member) => !silent.includes(member)));
     if (isNews || !this.isAnnounced)
       this.submit({ module: 'catalogue', kind: 'assign', epoch: host.epoch, silent }, () => {
         this.isAnnounced = true;
@@ -143,6 +144,19 @@ class CheckSupervision implements LeaderWork {
         kind: 'change',
         steps: gone.map((node) => ({ kind: 'removeNode', node })),
       });
+  }
+
+  /** Nobody ran these checks while their members were silent. The entry precedes the one that revives the nodes (N8). */
+  private discardResults(returned: readonly string[]): void {
+    if (returned.length === 0) return;
+    const { assignment } = this.catalogue;
+    const reports = this.catalogue
+      .nodes()
+      .flatMap(({ facts }) => (returned.includes(facts.member) ? this.catalogue.checksOn(facts.name) : []))
+      .filter(({ facts: { run } }) => run?.isMovable === false && returned.includes(run.home))
+      .filter(({ facts }) => facts.definition !== '' && facts.status !== 'critical')
+      .map(({ facts: { node, id } }) => ({ node, id, ...UNCHECKED }));
+    if (reports.length > 0) this.submit({ module: 'catalogue', kind: 'report', assignment, reports });
   }
 
   private sweep(nowMs: number): void {
@@ -170,7 +184,9 @@ class CheckSupervision implements LeaderWork {
       times.set(key, own);
       // The next round sees a check that has changed since this one began.
       if (this.catalogue.check(facts.node, facts.id)?.modifyIndex !== modifyIndex) continue;
-      own.criticalSinceMs = facts.status === 'critical' ? (own.criticalSinceMs ?? nowMs) : undefined;
+      // A service must not be removed only because its next result is not due yet.
+      const hasFailed = facts.status === 'critical' && facts.output !== UNCHECKED.output;
+      own.criticalSinceMs = hasFailed ? (own.criticalSinceMs ?? nowMs) : undefined;
       const check = { node: facts.node, id: facts.id, index: modifyIndex };
       if (isLate(facts, own, expiryMs)) late.push(check);
       else if (isHopeless(facts, own, expiryMs)) hopeless.push(check);

@@ -322,3 +322,30 @@ test('N3: the node of a client without an agent stays as long as its session', (
     ['ip-external', 'm'],
   );
 });
+
+test('N8 a member that returns needs new results of the checks that only it can run, and keeps their services', () => {
+  const world = new SupervisionWorld();
+  const check = (id: string, isMovable: boolean) =>
+    setCheck('n1', id, {
+      serviceId: 'web',
+      definition: '{}',
+      run: { home: B, isMovable, ttlMs: 0, deregisterAfterMs: 60_000 },
+    });
+  world.subject.change(
+    setNode('n1', { member: B }),
+    setService('n1', 'web'),
+    check('local', false),
+    check('moved', true),
+  );
+  world.lead(1);
+  world.unreachable.add(B);
+  world.advance(2 * SILENT_AFTER_MS);
+  world.unreachable.clear();
+  for (const spanMs of [500, 120_000]) {
+    world.advance(spanMs);
+    assert.deepEqual(
+      [NODE_ALIVE, 'local', 'moved'].map((id) => world.statusOf(id)),
+      ['passing', 'critical', 'passing'],
+    );
+  }
+});

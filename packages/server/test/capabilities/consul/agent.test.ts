@@ -192,6 +192,28 @@ test(
   },
 );
 
+test('N8: a node that returns after a failure needs new results of its checks', LIMIT, async (t) => {
+  const web = await new Relay().listen();
+  t.after(() => web.close());
+  const checks = [
+    `check { id = "dead", tcp = "${new URL(web.url).host}", interval = "1h" }`,
+    'check { id = "live", args = ["true"], interval = "1h" }',
+    'service { name = "told", check { ttl = "1h" } }',
+  ];
+  const { api, secret } = await newHost(t, 'k', checks.join('\n'), 300);
+  await ask(api, 'PUT /v1/agent/check/pass/service:told');
+  await becomes(() => checksOn('k'), 'dead passing, live passing, serfHealth passing, service:told passing');
+  web.close();
+  // As the leader does after ten seconds of silence.
+  const body = JSON.stringify({ results: [{ id: 'serfHealth', status: 'critical' }] });
+  await direct.send('PUT /v1/host/results', { headers: { 'x-synod-agent': secret }, body });
+  await until('the node returns', async () => (await checksOn('k')).includes('serfHealth passing'));
+  assert.match(await checksOn('k'), /dead critical.*told critical/);
+  await until('a new result', async () => (await checksOn('k')).includes('live passing'));
+  await ask(api, 'PUT /v1/agent/check/pass/service:told');
+  assert.equal(await checksOn('k'), 'dead critical, live passing, serfHealth passing, service:told passing');
+});
+
 test('overridden tags stay, and a service that was critical for too long stays away', LIMIT, async (t) => {
   const { api, resolve } = await newHost(
     t,

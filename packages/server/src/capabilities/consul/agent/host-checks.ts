@@ -1,16 +1,14 @@
 /** Runs an agent's checks on its host, and knows which results the catalogue lacks. Runs nothing that only the cluster has named. */
 import type { CatalogueCheck, CheckReport } from '@synod/coordination';
+import { UNCHECKED } from '@synod/coordination/catalogue/check-texts.ts';
 import { plain } from '@synod/coordination/state/plain-name.ts';
 import { limitedOutput, OutputPace, WHOLE_OUTPUT_BYTES_MAX } from '../checks/check-output.ts';
 import { readPlan } from '../checks/check-plan.ts';
 import type { CheckResult } from '../checks/check-result.ts';
 import { GuardedDialer } from '../checks/guarded-dialer.ts';
-import { repeatCheck } from '../checks/repeat-check.ts';
+import { FIRST_RUN_WITHIN_MS, repeatCheck } from '../checks/repeat-check.ts';
 import { type RunnablePlan, runCheck } from '../checks/run-check.ts';
 import type { TargetRules } from '../checks/target-rules.ts';
-
-/** After a start, the catalogue has results from before it. So first runs do not wait for a long interval. */
-const FIRST_RUN_WITHIN_MS = 1_000;
 
 interface Running {
   readonly definition: string;
@@ -21,7 +19,7 @@ interface Running {
 
 export class HostChecks {
   /** By id: the node's checks as the catalogue had them last. */
-  known: ReadonlyMap<string, CatalogueCheck> = new Map();
+  private known: ReadonlyMap<string, CatalogueCheck> = new Map();
   private readonly running = new Map<string, Running>();
   private readonly outputs = new OutputPace(() => performance.now());
   private readonly dialer: GuardedDialer;
@@ -45,6 +43,17 @@ export class HostChecks {
         this.running.delete(id);
       }
     for (const [id, definition] of wanted) if (!this.running.has(id)) this.begin(id, definition);
+  }
+
+  /** Takes the catalogue's checks. Where it has discarded a result, the one here may be as old, so the check begins again (N8). */
+  learn(checks: readonly CatalogueCheck[]): void {
+    for (const { id, output } of checks) {
+      const own = this.running.get(id);
+      if (own === undefined || output !== UNCHECKED.output || this.known.get(id)?.output === output) continue;
+      own.stop();
+      this.begin(id, own.definition);
+    }
+    this.known = new Map(checks.map((check) => [check.id, check]));
   }
 
   takeNews(): Omit<CheckReport, 'node'>[] {

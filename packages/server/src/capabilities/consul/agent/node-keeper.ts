@@ -152,7 +152,7 @@ export class NodeKeeper {
     const { link, node, log } = this.parts;
     const records = await link.call<HostRecords>('GET', `${HOST_API}records`);
     this.forgetReaped(records);
-    this.checks.known = new Map(records.checks.map((check) => [check.id, check]));
+    this.checks.learn(records.checks);
     // Results first, because they go through while a full store refuses registrations.
     for (const news = this.checks.takeNews(); news.length > 0; )
       await link.call('PUT', `${HOST_API}results`, {

@@ -1,5 +1,6 @@
 /** The outputs of checks: their length, and how often a new one is worth an entry in the log. */
 import type { CatalogueCheck } from '@synod/coordination';
+import { UNCHECKED } from '@synod/coordination/catalogue/check-texts.ts';
 
 /** A whole output, with the target or error in front of the page. */
 export const WHOLE_OUTPUT_BYTES_MAX = 8_192;
@@ -30,6 +31,7 @@ export class OutputPace {
   /** Whether to write an output for a check whose status stays the same. */
   mayTell(check: CatalogueCheck, output: string): boolean {
     if (check.output === output) return false;
+    if (check.output === UNCHECKED.output) return true;
     const key = `${check.node}\0${check.id}`;
     const last = this.written.get(key);
     const nowMs = this.nowMs();

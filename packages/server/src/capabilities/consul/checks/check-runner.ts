@@ -13,6 +13,7 @@ import {
   onNode,
   type Stored,
 } from '@synod/coordination';
+import { UNCHECKED } from '@synod/coordination/catalogue/check-texts.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { Follow } from '../../../host/service-calls.ts';
 import { checkAlias } from './alias-check.ts';
@@ -20,7 +21,7 @@ import { limitedOutput, type OutputPace, WHOLE_OUTPUT_BYTES_MAX } from './check-
 import { type CheckPlan, placeOf, readPlan } from './check-plan.ts';
 import type { CheckResult } from './check-result.ts';
 import type { GuardedDialer } from './guarded-dialer.ts';
-import { repeatCheck } from './repeat-check.ts';
+import { FIRST_RUN_WITHIN_MS, repeatCheck } from './repeat-check.ts';
 import { type RunnablePlan, runCheck } from './run-check.ts';
 import { isLoopback } from './target-rules.ts';
 
@@ -68,6 +69,8 @@ export class CheckRunner {
   private readonly results = new Map<OwnCheck, CheckResult>();
   /** `Catalogue.runsVersion` when `own` was last compared with the catalogue. */
   private runsVersion: number | undefined;
+  /** `Catalogue.assignment` at that time. */
+  private assignment: number | undefined;
   private sending: { readonly timer: NodeJS.Timeout; readonly pauseMs: number } | undefined;
   private stopWaiting: (() => void) | undefined;
   private gathering: NodeJS.Timeout | undefined;
@@ -125,9 +128,11 @@ export class CheckRunner {
       const key = onNode(facts.node, facts.id);
       mine.add(key);
       const known = this.own.get(key);
-      if (known?.definition !== facts.definition || known.createIndex !== createIndex)
+      const hasReturned = facts.output === UNCHECKED.output && this.assignment !== catalogue.assignment;
+      if (hasReturned || known?.definition !== facts.definition || known.createIndex !== createIndex)
         this.begin(key, check, catalogue.node(facts.node)!.facts);
     }
+    this.assignment = catalogue.assignment;
     for (const key of this.own.keys()) if (!mine.has(key)) this.drop(key);
   }
 
@@ -137,11 +142,12 @@ export class CheckRunner {
     const plan = readPlan(definition);
     const own: OwnCheck = { node, id, createIndex, definition, plan };
     this.own.set(key, own);
+    const isUnchecked = facts.output === UNCHECKED.output;
     if (plan.task.kind === 'alias') this.aliases.add(own);
     else
       own.stop = repeatCheck(plan, {
-        isNew: () => facts.status === 'critical' && facts.output === '',
-        firstWithinMs: plan.intervalMs,
+        isNew: () => isUnchecked || (facts.status === 'critical' && facts.output === ''),
+        firstWithinMs: isUnchecked ? FIRST_RUN_WITHIN_MS : plan.intervalMs,
         run: (ending) => this.run(plan as RunnablePlan, machine, ending),
         take: (result) =>
           this.read((catalogue) => {
@@ -180,7 +186,8 @@ export class CheckRunner {
     const check = catalogue.check(own.node, own.id)?.facts;
     if (check === undefined) return;
     const output = limitedOutput(whole, WHOLE_OUTPUT_BYTES_MAX);
-    const isUrgent = status !== check.status || (check.output === '' && output !== '');
+    const isFirst = check.output === UNCHECKED.output || (check.output === '' && output !== '');
+    const isUrgent = status !== check.status || isFirst;
     if (!isUrgent && !this.results.has(own) && !this.parts.outputs.mayTell(check, output)) return;
     this.results.set(own, { status, output });
     this.sendWithin(isUrgent ? STATUS_PAUSE_MS : OUTPUT_PAUSE_MS);

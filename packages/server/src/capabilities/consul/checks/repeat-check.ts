@@ -4,6 +4,9 @@ import type { CheckResult } from './check-result.ts';
 import { TIMER_MAX_MS } from './run-check.ts';
 import { SteadyStatus } from './steady-status.ts';
 
+/** For a check whose result in the catalogue is out of date. It should not wait for a long interval. */
+export const FIRST_RUN_WITHIN_MS = 1_000;
+
 export interface CheckRepetition {
   /** Whether the first result counts without the thresholds. Asked when it has come. */
   readonly isNew: () => boolean;

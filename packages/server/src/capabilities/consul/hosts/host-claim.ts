@@ -1,6 +1,7 @@
 /** How an agent takes its node: when it enrols, and when a heartbeat finds the node absent or failed. */
 import { type Catalogue, type CatalogueNode, type CatalogueStep, NODE_ALIVE } from '@synod/coordination';
 import { agentLiveness } from '@synod/coordination/catalogue/agent-nodes.ts';
+import { UNCHECKED } from '@synod/coordination/catalogue/check-texts.ts';
 import type { CallingAgent } from '../calls/consul-call.ts';
 import { badRequest, ConsulError } from '../calls/consul-error.ts';
 import type { JsonFields } from '../calls/json.ts';
@@ -36,7 +37,16 @@ export function stepsToClaim(catalogue: Catalogue, node: CatalogueNode): readonl
       check: agentLiveness(name),
       index: catalogue.check(name, NODE_ALIVE)?.modifyIndex ?? 0,
     },
+    ...(catalogue.statusOf(name, NODE_ALIVE) === 'critical' ? stepsToDiscardResults(catalogue, name) : []),
   ];
+}
+
+/** A service may have died with its host (N8). Members have kept the aliases up to date. */
+function stepsToDiscardResults(catalogue: Catalogue, node: string): readonly CatalogueStep[] {
+  return catalogue
+    .checksOn(node)
+    .filter(({ facts }) => facts.status !== 'critical' && facts.type !== 'alias')
+    .map(({ facts, modifyIndex: index }) => ({ kind: 'setCheck', check: { ...facts, ...UNCHECKED }, index }));
 }
 
 export function nameTaken(name: string, owner: string): ConsulError {
