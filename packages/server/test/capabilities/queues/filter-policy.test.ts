@@ -59,6 +59,23 @@ test('keys are joined by and, $or by or, and nested keys match in one item of a 
   assert.ok(filterOf({ 'a.b': [1] })({ a: { b: 1 } }));
 });
 
+test('a dot in a name is the same as nesting, in the filter and in the message', () => {
+  const forms = (c: unknown) => [{ a: { b: { c } } }, { 'a.b': { c } }, { a: { 'b.c': c } }, { 'a.b.c': c }];
+  const present = [...forms(1), { 'a.b': [{}, { c: 1 }] }, { 'a.b.c': 2, a: { b: { c: 1 } } }];
+  const absent = [{ 'a.bc': 1 }, { 'a.b.c.d': 1 }, { 'a.b': 1 }];
+  for (const policy of forms([1]))
+    assert.deepEqual([...present, ...forms(2), ...absent].filter(filterOf(policy)), present);
+  for (const policy of forms([{ exists: false }]))
+    assert.deepEqual([...forms(1), { a: { d: 1 }, 'a.b.c': 1 }, ...absent].filter(filterOf(policy)), absent);
+  assert.ok(filterOf({ a: { b: [1], c: [2] } })({ a: { b: 1 }, 'a.c': 2 }));
+});
+
+test('AD15 the work for a name grows with its dots, not with the ways to divide it', () => {
+  const name = 'a.'.repeat(2_000);
+  assert.ok(filterOf({ [name]: [1] })({ [name]: 1 }));
+  assert.ok(pauses >= 19 && pauses < 200, `${pauses} pauses`);
+});
+
 test('a wrong filter is refused with its cause', () => {
   const many = (length: number) => Array.from({ length }, (_, at) => at);
   const cases: [unknown, RegExp][] = [

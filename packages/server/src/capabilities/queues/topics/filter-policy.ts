@@ -89,9 +89,11 @@ function compileKey(rule: unknown, scope: FilterScope, path: readonly string[]):
     if (scope === 'MessageAttributes')
       throw invalidFilter('Filter policy scope MessageAttributes does not support nested filter policy');
     const { test, combinations } = compileObject(rule, scope, path);
-    const testInside: MessageFilter = (fields, meter) => {
-      const values = valuesAt(fields, key, meter);
-      return anyPasses(values.length === 0 ? [undefined] : values, meter, (value) => test(value, meter));
+    const testInside: MessageFilter = function* (fields, meter) {
+      const values = yield* valuesAt(fields, key, meter);
+      return yield* anyPasses(values.length === 0 ? [undefined] : values, meter, (value) =>
+        test(value, meter),
+      );
     };
     return { test: testInside, combinations };
   }
@@ -99,9 +101,9 @@ function compileKey(rule: unknown, scope: FilterScope, path: readonly string[]):
   if (rule.length === 0) throw invalidFilter('Empty arrays are not allowed');
   const tests = rule.map(compileCondition);
   return {
-    test(fields, meter) {
-      const leaves = valuesAt(fields, key, meter).filter((value) => !isRecord(value));
-      return anyPasses(tests, meter, (test) => test(leaves, meter));
+    *test(fields, meter) {
+      const leaves = (yield* valuesAt(fields, key, meter)).filter((value) => !isRecord(value));
+      return yield* anyPasses(tests, meter, (test) => test(leaves, meter));
     },
     combinations: rule.length * path.filter((name) => name !== '$or').length,
   };
@@ -126,19 +128,45 @@ function isBranch(item: unknown): boolean {
   return isRecord(item) && !Object.keys(item).some(isOperator);
 }
 
-/** A list stands for its items, and a dot in a key may stand for nesting. */
-function valuesAt(fields: unknown, key: string, meter: ApplyMeter): unknown[] {
-  if (!isRecord(fields)) return [];
-  if (Object.hasOwn(fields, key)) {
-    const value = fields[key];
-    const values = Array.isArray(value) ? value.flat(DEPTH_MAX - 1) : [value];
-    meter.spend(values.length);
-    return values;
+/** As at Amazon, a dot in a name is the same as nesting, in the filter and in the message. */
+function* valuesAt(fields: unknown, key: string, meter: ApplyMeter): Generator<void, unknown[], void> {
+  let values = [fields];
+  for (let start = 0; start <= key.length && values.length > 0; ) {
+    const dot = key.indexOf('.', start);
+    const name = key.slice(start, dot < 0 ? undefined : dot);
+    const found: unknown[][] = [];
+    for (const value of values) {
+      found.push(valuesUnder(value, name, meter));
+      if (meter.spend(1, name.length)) yield;
+    }
+    values = found.flat();
+    start += name.length + 1;
   }
-  const dot = key.indexOf('.');
-  if (dot < 0) return [];
-  const rest = key.slice(dot + 1);
-  return valuesAt(fields, key.slice(0, dot), meter).flatMap((inner) => valuesAt(inner, rest, meter));
+  return values;
+}
+
+/** The one object that `{"a":{"b":1},"a.c":2}` has under `a`. A name may occur twice in it. */
+class JoinedObject {
+  readonly pairs: [name: string, value: unknown][] = [];
+}
+
+/** `name` has no dot. A list stands for its items. */
+function valuesUnder(fields: unknown, name: string, meter: ApplyMeter): unknown[] {
+  if (!isRecord(fields)) return [];
+  const pairs = fields instanceof JoinedObject ? fields.pairs : Object.entries(fields);
+  const prefix = `${name}.`;
+  const joined = new JoinedObject();
+  const others: unknown[] = [];
+  for (const [key, value] of pairs) {
+    if (key.startsWith(prefix)) joined.pairs.push([key.slice(prefix.length), value]);
+    if (key !== name) continue;
+    if (isRecord(value)) for (const pair of Object.entries(value)) joined.pairs.push(pair);
+    else others.push(value);
+  }
+  const values = others.flat(DEPTH_MAX);
+  const hasObject = pairs.some(([key, value]) => key === name && isRecord(value));
+  meter.spend(pairs.length + joined.pairs.length + values.length);
+  return hasObject || joined.pairs.length > 0 ? [joined, ...values] : values;
 }
 
 function compileCondition(condition: unknown): KeyTest {
