@@ -61,6 +61,7 @@ test('the envelope has the fields of Amazon SNS, and the text for queues', async
     TopicArn: topic.arn,
     Subject: 'é',
     Message: '<"q">',
+    UnsubscribeURL: 'https://synod.invalid/?Action=Unsubscribe',
     MessageAttributes: { b: { Type: 'Binary', Value: 'AAE=' } },
   });
   assert.equal(message!.MessageAttributes, undefined);

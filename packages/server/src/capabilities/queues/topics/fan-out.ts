@@ -29,6 +29,8 @@ import type { DefinedTopic, StoredSubscription } from './topic-registry.ts';
 const COPIES_BYTES_MAX = 64 * 1024 * 1024;
 /** The values that filters test in one step, and their characters. */
 const MATCHING_STEP: ApplyLimits = { keysATurn: 4_096, bytesATurn: 1024 * 1024 };
+/** Parsers such as AWS Powertools require a URL. All subscriptions share one envelope, so it leads nowhere (RFC 2606). */
+const UNSUBSCRIBE_URL = 'https://synod.invalid/?Action=Unsubscribe';
 
 export interface TopicMessage extends MessageContent {
   readonly id: Buffer;
@@ -183,6 +185,7 @@ function envelope(arn: string, message: TopicMessage, to: readonly PartAddress[]
     Subject: message.subject,
     Message: message.body.toString(),
     Timestamp: new Date(message.sentMs).toISOString(),
+    UnsubscribeURL: UNSUBSCRIBE_URL,
     MessageAttributes: pairs.length === 0 ? undefined : Object.fromEntries(pairs),
     SequenceNumber: isNumbered ? sequenceNumberOf(0) : undefined,
   };
