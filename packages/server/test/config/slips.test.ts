@@ -63,3 +63,50 @@ test('the gateway refuses web pages if the member has a port that does, unless -
   const origins = (line: string) => accepted(line).gatewayAccess.origins;
   assert.deepEqual(['', sqs, `${sqs} --cors *`, '--cors none'].map(origins), ['any', [], 'any', []]);
 });
+
+test('a variable with a comment, a blank or a stray quote is refused, unless the member has data', () => {
+  for (const [ETCD_NAME, cause] of [
+    ['m1  # checked', /ETCD_NAME contains a comment.*line of its own/],
+    // What Docker and systemd make of a comment after quotes.
+    ['"m1" #checked', /a comment/],
+    ['m1# checked', /a comment/],
+    ['m1\rm2', /carriage return/],
+    ['m1 ', /white space/],
+    ['"m1', /quotation mark/],
+  ] as const) {
+    assert.match(refused('', { environment: { ETCD_NAME } }).message, cause);
+    const used = { environment: { ETCD_NAME }, hasData: true };
+    assert.equal(accepted('', used).name, ETCD_NAME);
+    assert.match(warnings('', used).join(), cause);
+    assert.equal(accepted(['--name', ETCD_NAME], { environment: { ETCD_NAME } }).name, ETCD_NAME);
+  }
+  for (const variable of ['ETCD_CONFIG_FILE', 'ETCD_SNAPSHOT_COUNT'])
+    assert.match(
+      refused('', { environment: { [variable]: '5 # five' }, hasData: true }).message,
+      /a comment/,
+    );
+});
+
+test('variables lose their quotes and line ends, and a secret may contain anything', () => {
+  const environment = {
+    ETCD_NAME: '"m#1"\r',
+    ETCD_SNAPSHOT_COUNT: '"5" ',
+    ETCD_DISCOVERY_PASSWORD: 'a # b ',
+    ETCD_BACKUP_TARGET: 's3://backups',
+    AWS_ACCESS_KEY_ID: '"id"\r',
+    AWS_SECRET_ACCESS_KEY: 'a # b',
+  };
+  const { name, snapshotCount, backups } = accepted('', { environment });
+  assert.deepEqual(
+    [name, snapshotCount, backups.schedule?.variables],
+    ['m#1', 5, { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'a # b' }],
+  );
+  assert.match(
+    refused('', { environment: { ...environment, AWS_ACCESS_KEY_ID: 'id # ours' } }).message,
+    /AWS_ACCESS_KEY_ID contains a comment/,
+  );
+  assert.equal(
+    accepted('', { environment: { ETCD_CONFIG_FILE: '"f"\r' }, files: { f: 'name: a' } }).name,
+    'a',
+  );
+});

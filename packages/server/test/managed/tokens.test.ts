@@ -24,6 +24,7 @@ const SAMPLE = {
 test('a token outlasts copying, and every cut or changed character is noticed', () => {
   const text = joinTokenText(SAMPLE);
   assert.deepEqual(parseJoinToken(`\ufeff "${text.slice(0, 60)}\r\n  ${text.slice(60)}"\n`, 'voter'), SAMPLE);
+  assert.deepEqual(parseJoinToken(`${text}  # from m1\r`, 'voter'), SAMPLE);
   for (let at = 0; at < text.length; at++)
     for (const wrong of [
       text.slice(0, at),

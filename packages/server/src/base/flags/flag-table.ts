@@ -22,6 +22,8 @@ export interface GivenValue {
   readonly origin: string;
   /** The user wrote a name that the flag had in an earlier version of etcd. */
   readonly hasOlderName?: boolean;
+  /** Why the text of a variable is probably not what the user meant, and what to do. */
+  readonly slip?: string | undefined;
 }
 
 export interface FlagReader<Table = FlagTable> {

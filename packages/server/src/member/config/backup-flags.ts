@@ -1,12 +1,14 @@
 /** The settings of scheduled backups. */
 
 import { resolve } from 'node:path';
+import type { GivenValue } from '../../base/flags/flag-table.ts';
 import { durationMsOf, invalid } from '../../base/flags/flag-values.ts';
 import type { BackupPlan, BackupSettings } from '../../host/member-config.ts';
 import { BackupProblem } from '../../services/backup/backup-problem.ts';
 import { parseRetention, RETENTION_FORM } from '../../services/backup/repository/retention.ts';
 import { s3Place } from '../../services/backup/targets/s3-place.ts';
 import type { ConfigSources } from './config-sources.ts';
+import { valueOfVariable } from './given-flags.ts';
 import { passphrasesIn } from './passphrase-file.ts';
 import type { Values } from './values.ts';
 
@@ -20,12 +22,20 @@ export function backupSettings(values: Values, sources: ConfigSources): BackupSe
   return { schedule, ageMsMax: age.text === '' ? usualMs : durationMsOf(age) || undefined };
 }
 
+/** The `AWS_` variables, if the backups need them. */
+export function backupVariables(values: Values, { environment }: ConfigSources): readonly GivenValue[] {
+  if (!/^s3:/i.test(values.of('backup-target').text)) return [];
+  return Object.entries(environment)
+    .filter(([name]) => name.startsWith('AWS_'))
+    .map(([name, given = '']) => valueOfVariable(name, given.trim()));
+}
+
 function backupPlan(values: Values, sources: ConfigSources): BackupPlan {
   const target = values.of('backup-target');
   const interval = values.of('backup-interval');
   const keep = values.of('backup-keep');
   const variables = Object.fromEntries(
-    Object.entries(sources.environment).filter(([name]) => name.startsWith('AWS_')),
+    backupVariables(values, sources).map(({ origin, text }) => [origin, text]),
   );
   let isDirectory: boolean;
   try {

@@ -6,7 +6,7 @@ import { pathWithHome } from '../../base/flags/home-path.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { flagsOfFile } from './file-flags.ts';
 import { flagsWith } from './flags.ts';
-import { flagsOfArguments, flagsOfEnvironment, type GivenFlags } from './given-flags.ts';
+import { flagsOfArguments, flagsOfEnvironment, type GivenFlags, valueOfVariable } from './given-flags.ts';
 
 export interface ConfigSources {
   /** All capabilities of this release. Each has flags of its own. */
@@ -36,7 +36,11 @@ export interface GivenConfig {
 export function givenConfig(sources: ConfigSources, warn: (message: string) => void): GivenConfig {
   const known = flagsWith(sources.capabilities);
   const fromArguments = flagsOfArguments(known, sources.arguments);
-  const file = fromArguments.get('config-file')?.text || sources.environment['ETCD_CONFIG_FILE'] || '';
+  const argument = fromArguments.get('config-file');
+  const named = argument?.text
+    ? argument
+    : valueOfVariable('ETCD_CONFIG_FILE', sources.environment['ETCD_CONFIG_FILE'] ?? '');
+  const file = named.text;
   if (file === '') {
     const fromEnvironment = flagsOfEnvironment(known, sources.environment, warn);
     return { flags: new Map([...fromEnvironment, ...fromArguments]), isFromFile: false };
@@ -48,13 +52,13 @@ export function givenConfig(sources: ConfigSources, warn: (message: string) => v
     .map(({ origin }) => origin)
     .filter((origin) => !/^(--?config-file|ETCD_CONFIG_FILE)$/.test(origin));
   if (ignored.length > 0) warn(`${file} is the whole configuration: ignored ${ignored.join(', ')}`);
-  return { flags: flagsOfFile(known, contentOf(file, sources), file, warn), isFromFile: true };
+  return { flags: flagsOfFile(known, contentOf(named, sources), file, warn), isFromFile: true };
 }
 
-function contentOf(file: string, { readFile }: ConfigSources): string | Uint8Array {
+function contentOf({ text: file, slip }: GivenValue, { readFile }: ConfigSources): string | Uint8Array {
   try {
     return readFile(pathWithHome(file));
   } catch (error) {
-    refuse(`cannot read the configuration file ${file}: ${(error as Error).message}`);
+    refuse(slip ?? `cannot read the configuration file ${file}: ${(error as Error).message}`);
   }
 }

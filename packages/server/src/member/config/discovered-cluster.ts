@@ -32,8 +32,10 @@ export async function readDiscoveredConfig(
 ): Promise<ConfigResult> {
   const sources = readingOnce(given);
   try {
-    const values = new Values(givenConfig(sources, () => {}).flags);
-    if (sources.hasData?.(dataDirectoryOf(values, sources.workingDirectory)) === true)
+    const { flags } = givenConfig(sources, () => {});
+    const values = new Values(flags);
+    const hasSlip = [...flags.values()].some(({ slip }) => slip !== undefined);
+    if (hasSlip || sources.hasData?.(dataDirectoryOf(values, sources.workingDirectory)) === true)
       return readConfig(sources);
     refuseSeveralSources(values);
     if (values.of('discovery-srv').text !== '')

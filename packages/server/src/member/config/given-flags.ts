@@ -48,23 +48,48 @@ export function flagsOfEnvironment(
   warn: (message: string) => void,
 ): GivenFlags {
   const values = new Map<FlagName, GivenValue>();
-  for (const [variable, given] of Object.entries(environment).sort()) {
-    const text = given === undefined ? undefined : valueOfVariable(given);
-    if (!variable.startsWith(PREFIX) || text === undefined || text === '') continue;
+  for (const [variable, given = ''] of Object.entries(environment).sort()) {
+    if (!variable.startsWith(PREFIX) || valueOfVariable(variable, given).text === '') continue;
     const flag = variable.slice(PREFIX.length).toLowerCase().replaceAll('_', '-');
     const name = flagNamed(known, flag);
     if (name === undefined) warn(`unrecognized environment variable ${variable}`);
-    else values.set(name, { text, origin: variable, hasOlderName: flag !== name });
+    else {
+      const value = valueOfVariable(variable, isFreeText(known[name]) ? given : given.trim());
+      values.set(name, { ...value, hasOlderName: flag !== name });
+    }
   }
   return values;
 }
+
+/** White space around such a text cannot be dropped, because it may be in the name or the directory of an existing member. */
+function isFreeText(flag: StartFlag): boolean {
+  return flag.status === 'works' && flag.kind === 'string' && flag.choices === undefined;
+}
+
+const SECRET_VARIABLE = /PASSWORD$|SECRET/;
+
+const SLIPS: readonly (readonly [pattern: RegExp, problem: string])[] = [
+  [/\r(?!\n)/, 'contains a carriage return. Save the environment file with Unix line endings.'],
+  // systemd drops the blanks between a closing quotation mark and the comment.
+  [
+    /(^|\s)#|#\s/,
+    'contains a comment, which systemd and Docker keep as part of the value. Put the comment on a line of its own.',
+  ],
+  [
+    /^\s|\s$/,
+    'begins or ends with white space, which Docker keeps as part of the value. Remove the white space.',
+  ],
+  [/^["'“‘]|["'”’]$/, 'has a quotation mark that is unpaired or typographic. Remove the quotation mark.'],
+];
 
 /**
  * Removes a trailing carriage return, which files saved on Windows have, and quotation marks, which Docker leaves in place although
  * shells and systemd remove them.
  */
-function valueOfVariable(given: string): string {
-  return given.replace(/[\r\n]+$/, '').replace(/^(["'])(.*)\1$/s, '$2');
+export function valueOfVariable(origin: string, given: string): GivenValue {
+  const text = given.replace(/[\r\n]+$/, '').replace(/^(["'])(.*)\1$/s, '$2');
+  const slip = SECRET_VARIABLE.test(origin) ? undefined : SLIPS.find(([pattern]) => pattern.test(text));
+  return { text, origin, slip: slip && `${origin} ${slip[1]}` };
 }
 
 function refuseUnknown(known: KnownFlags, name: string): never {

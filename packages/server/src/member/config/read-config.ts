@@ -8,7 +8,7 @@ import { booleanOf, countOf, durationMsOf, listOf, wholeNumberOf } from '../../b
 import type { Capability, ConfigureContext } from '../../host/contract/capability.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
 import { authConfig } from './auth-flags.ts';
-import { backupSettings } from './backup-flags.ts';
+import { backupSettings, backupVariables } from './backup-flags.ts';
 import { clientLimits, gatewayAccess, webAccess } from './client-access-flags.ts';
 import { type ConfigSources, type GivenConfig, givenConfig } from './config-sources.ts';
 import { discoveryService } from './discovery-service.ts';
@@ -104,7 +104,18 @@ export function configOfFlags(
   for (const warning of warningsOf(flags, values.known)) warn(warning);
   const hasData = sources.hasData?.(dataDirectoryOf(values, sources.workingDirectory)) === true;
   refuseGoneFlags(flags, values.known, hasData, warn);
-  return memberConfig(values, sources, { isFromFile, hasData, warn });
+  const slips = [...flags.values(), ...backupVariables(values, sources)].flatMap(({ slip }) => slip ?? []);
+  if (slips.length > 0 && !hasData) refuse(slips.join('\n'));
+  for (const slip of slips)
+    warn(
+      `${slip} This member has data, so it uses the value as it is. If that is its name or directory, keep the value and pass it as a flag.`,
+    );
+  try {
+    return memberConfig(values, sources, { isFromFile, hasData, warn });
+  } catch (error) {
+    if (error instanceof ConfigFailure) refuse([error.message, ...slips].join('\n'));
+    throw error;
+  }
 }
 
 function memberConfig(

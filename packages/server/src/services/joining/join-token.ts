@@ -45,7 +45,8 @@ export function joinTokenText({ role, id, secret, pin, clusterId, endpoints }: J
 
 /** Ignores the line breaks and quotation marks that come with copying. @throws JoinRefusal */
 export function parseJoinToken(given: string, wanted: TokenRole, alsoTaken?: TokenRole): JoinToken {
-  const text = given.replace(/[\s"'`“”]/g, '');
+  // An environment file of systemd or Docker keeps a comment after the value.
+  const text = given.replace(/#.*|[\s"'`“”]/g, '');
   const [format = '', roleText, id = '', rest = ''] = text.split('.');
   if (format !== FORMAT)
     throw new JoinRefusal(
