@@ -1,11 +1,13 @@
 /** The files of --cacert, --cert and --key: accepted formats and errors. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { selfSigned } from '@synod/network/test/tls/self-signed.ts';
+import { issue, newAuthority } from '../../../src/member/managed/authority.ts';
 import { readCertificateFiles } from '../../../src/terminal/commands/certificate-files.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'synod-certificates-'));
@@ -75,4 +77,18 @@ test('an unusable file is reported with its flag and a remedy', () => {
       (error: Error & { exitCode?: number }) => error.exitCode === 2 && words.test(error.message),
       `${flag} ${words}`,
     );
+});
+
+test('the certificates of the manual and of a rotated CA pass the strict verification of Python 3.13', () => {
+  const run = (script: string) => execFileSync('bash', ['-ec', script], { cwd: directory, stdio: 'pipe' });
+  const page = readFileSync(new URL('../../../../../docs/operate/operations.md', import.meta.url), 'utf8');
+  run(/^for ca in[^`]+/m.exec(page)![0]);
+  run('openssl verify -x509_strict -CAfile ca.pem m1.pem root.pem');
+  run('openssl verify -x509_strict -CAfile peer-ca.pem m1-peer.pem');
+  const rotated = newAuthority(['key'], newAuthority(['key']));
+  file('chain.pem', issue(rotated, ['key'], { commonName: 'm1', lifetimeMs: 600_000, hosts: ['::1'] }));
+  for (const trusted of rotated.trusted) {
+    file('trusted.pem', trusted);
+    run('openssl verify -x509_strict -CAfile trusted.pem -untrusted chain.pem chain.pem');
+  }
 });
