@@ -4,7 +4,9 @@ import { until } from '@synod/network/test/until.ts';
 import { runCommandLine } from '../../../server/src/cli/command-line.ts';
 
 const [token, count] = process.argv.slice(2);
-const noPorts = ['http', 'dns', 'etcd', 'postgres'].map((name) => `--${name}-port=off`);
+const noPorts = ['http', 'dns', 'etcd', 'postgres', 'sqs', 's3', 'webdav'].map(
+  (name) => `--${name}-port=off`,
+);
 process.setMaxListeners(0);
 for (let number = 1; number <= Number(count); number++) {
   const name = `agent-${number}`;

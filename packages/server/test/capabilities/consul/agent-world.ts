@@ -57,7 +57,7 @@ export async function agentWorld(ending: Ending) {
       return {
         relay,
         endpoint: member.config.advertiseClientUrls[0]!,
-        doors: { consul: relay.url, clients, postgres: clients },
+        doors: { consul: relay.url, clients, postgres: clients, sqs: clients, s3: clients, webdav: clients },
       };
     }),
   );
@@ -104,7 +104,7 @@ export async function agentWorld(ending: Ending) {
         directory,
         address,
         listenHost: '127.0.0.1',
-        ports: { http: 0, dns: 0, etcd: 0, postgres: 'off' },
+        ports: { http: 0, dns: 0, etcd: 0, postgres: 'off', sqs: 'off', s3: 'off', webdav: 'off' },
         hosts: [],
         dns: answerSettings({ of: (origin) => ({ origin, text: DNS_FLAGS[origin].default }) }),
         rules: new TargetRules(['127.0.0.1']),

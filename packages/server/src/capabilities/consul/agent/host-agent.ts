@@ -1,4 +1,5 @@
 /** An enrolled agent: its ports, its heartbeats, and what it keeps up to date. Knows no flag and no signal. */
+import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Http1Connections } from '@synod/network/http1/connections.ts';
@@ -18,8 +19,17 @@ import { LocalApi } from './local-api.ts';
 import { NameCopy } from './name-copy.ts';
 import { NodeKeeper } from './node-keeper.ts';
 
-const DEFAULT_PORTS = { http: 8500, dns: 8600, etcd: 2379, postgres: 5432 } as const;
-type PortName = keyof typeof DEFAULT_PORTS;
+/** Credentials files of `--via agent` name these ports. */
+const DEFAULT_PORTS = {
+  http: 8500,
+  dns: 8600,
+  etcd: 2379,
+  postgres: 5432,
+  sqs: 8586,
+  s3: 8587,
+  webdav: 8588,
+} as const;
+export type PortName = keyof typeof DEFAULT_PORTS;
 
 /** The pause between two reads of changed names grows with the fleet, which limits what a busy catalogue costs the members. */
 const NAMES_PAUSE_MS = { least: 100, eachNode: 5, most: 2_000 };
@@ -178,13 +188,11 @@ export class HostAgent {
           : answer;
       }),
     );
-    for (const [name, door] of [
-      ['etcd', 'clients'],
-      ['postgres', 'postgres'],
-    ] as const)
-      await this.open(name, (port) =>
-        openTcpPort({ host, port }, (socket) => void passThrough(socket, link.openPipe(door)), onTrouble),
-      );
+    for (const name of ['etcd', 'postgres', 'sqs', 's3', 'webdav'] as const) {
+      const forward = (socket: Socket): void =>
+        void passThrough(socket, link.openPipe(name === 'etcd' ? 'clients' : name));
+      await this.open(name, (port) => openTcpPort({ host, port }, forward, onTrouble));
+    }
   }
 
   private async open(name: PortName, listen: (port: number) => Promise<Listener>): Promise<void> {

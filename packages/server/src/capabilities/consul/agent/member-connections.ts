@@ -11,7 +11,9 @@ const IDLE_MS = 30_000;
 const IDLE_CONNECTIONS_MAX = 16;
 
 /** The URLs of a member. */
-export type MemberDoors = Readonly<Record<'clients' | 'consul' | 'postgres', string>>;
+export type MemberDoors = Readonly<
+  Record<'clients' | 'consul' | 'postgres' | 'sqs' | 's3' | 'webdav', string>
+>;
 
 export interface RequestToMember {
   readonly method: string;
@@ -26,7 +28,7 @@ export class NeverSent extends Error {}
 
 export class MemberConnections {
   readonly doors: MemberDoors;
-  /** Connections of etcd's and PostgreSQL's clients. */
+  /** The connections that the agent forwards. */
   private readonly pipes = new Set<Socket>();
   private readonly pool = new Agent({
     keepAlive: true,

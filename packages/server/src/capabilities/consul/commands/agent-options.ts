@@ -53,6 +53,9 @@ export function addAgent(program: Command): void {
     .option('--dns-port <port>', 'for DNS over UDP and TCP (default: 8600)', portOf)
     .option('--etcd-port <port>', 'for etcd’s clients (default: 2379)', portOf)
     .option('--postgres-port <port>', 'for PostgreSQL’s clients (default: 5432)', portOf)
+    .option('--sqs-port <port>', 'for SQS and SNS clients (default: 8586)', portOf)
+    .option('--s3-port <port>', 'for S3 clients (default: 8587)', portOf)
+    .option('--webdav-port <port>', 'for WebDAV clients (default: 8588)', portOf)
     .addHelpText('after', HELP_END)
     .action(async (token: string | undefined, options: AgentCommandOptions) => {
       // V8 would take more memory for young objects than the whole agent needs.

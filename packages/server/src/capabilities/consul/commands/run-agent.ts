@@ -11,7 +11,7 @@ import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import { AgentDirectory } from '../agent/agent-directory.ts';
 import { identify } from '../agent/agent-identity.ts';
 import { readAgentFiles } from '../agent/config-files.ts';
-import { HostAgent } from '../agent/host-agent.ts';
+import { HostAgent, type PortName } from '../agent/host-agent.ts';
 import type { MemberDoors } from '../agent/member-connections.ts';
 import { TargetRules } from '../checks/target-rules.ts';
 import { answerSettings } from '../dns/dns-flags.ts';
@@ -21,8 +21,7 @@ const HEARTBEAT_MS = 2_000;
 const REVOKED =
   "the cluster no longer knows this agent: its token was revoked, another host took its name, or a backup from before its first start was restored. Start it with a token from 'synod token create --role agent'";
 
-export interface AgentCommandOptions
-  extends Partial<Record<`${'http' | 'dns' | 'etcd' | 'postgres'}Port`, number | 'off'>> {
+export interface AgentCommandOptions extends Partial<Record<`${PortName}Port`, number | 'off'>> {
   readonly tokenFile?: string;
   readonly name?: string;
   readonly address?: string;
@@ -112,6 +111,9 @@ function settingsOf(options: AgentCommandOptions) {
       dns: options.dnsPort,
       etcd: options.etcdPort,
       postgres: options.postgresPort,
+      sqs: options.sqsPort,
+      s3: options.s3Port,
+      webdav: options.webdavPort,
     },
     hosts: listed(options.hostWhitelist),
     dns: answerSettings({ of: (flag) => ({ origin: `--${flag}`, text: String(optionOf(flag) ?? '') }) }),
@@ -134,5 +136,5 @@ function tokenBesideArguments({ tokenFile }: AgentCommandOptions): string | unde
 function doorsOf(endpoint: string): MemberDoors {
   const { protocol, hostname } = new URL(endpoint);
   const at = (offset: number): string => `${protocol}//${hostname}:${portOf(endpoint) + offset}`;
-  return { clients: at(0), consul: at(3), postgres: at(6) };
+  return { clients: at(0), consul: at(3), postgres: at(6), sqs: at(7), s3: at(8), webdav: at(9) };
 }
