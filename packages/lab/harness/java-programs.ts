@@ -17,6 +17,11 @@ const ARTIFACTS = {
   ],
   curator: ['org.apache.curator:curator-recipes:5.9.0', ZOOKEEPER],
   awsSdk: ['software.amazon.awssdk:sqs:2.59.7'],
+  drivers: [
+    'org.postgresql:postgresql:42.7.15',
+    'software.amazon.awssdk:sqs:2.59.7',
+    'software.amazon.awssdk:s3:2.59.7',
+  ],
   elasticMq: ['org.elasticmq:elasticmq-server_2.13:1.7.1'],
   kafka: ['org.apache.kafka:kafka_2.13:3.9.1'],
 } as const;

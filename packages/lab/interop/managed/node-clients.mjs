@@ -1,12 +1,16 @@
-/** `node-clients.mjs CLIENT`: see clients.ts. It runs as a copy beside the installed package. */
+/** `node-clients.mjs CLIENT`: see clients.ts. For `connect`, it runs as a copy beside the installed package. */
 import { createRequire } from 'node:module';
 
 const require = createRequire(import.meta.url);
+if (process.env.DOTENV) require('dotenv').config({ path: process.env.DOTENV, quiet: true });
 const { SPACE, WORD, DATABASE_URL, AWS_SECRET_ACCESS_KEY } = process.env;
 // Without a key the SDK would send nothing, and the server would not be tested.
 const aws = AWS_SECRET_ACCESS_KEY
   ? {}
   : { credentials: { accessKeyId: '', secretAccessKey: '' }, signer: { sign: async (request) => request } };
+
+const insertWith = async (sql) =>
+  (await sql`insert into ${sql(SPACE)} values (${WORD}) returning word`)[0].word;
 
 const CLIENTS = {
   async connect() {
@@ -22,6 +26,8 @@ const CLIENTS = {
     await client.connect();
     return (await client.query(`insert into ${SPACE} values ($1) returning word`, [WORD])).rows[0].word;
   },
+  postgres: () => insertWith(require('postgres').default(DATABASE_URL)),
+  postgres3: () => insertWith(require('postgres3')(DATABASE_URL)),
   async s3() {
     const s3 = new (require('@aws-sdk/client-s3').S3)(aws);
     await s3.putObject({ Bucket: SPACE, Key: WORD, Body: WORD });

@@ -1,8 +1,15 @@
-"""`python-clients.py CLIENT`: see clients.ts."""
+"""`python-clients.py CLIENT [VARIABLE]`: see clients.ts. The variable holds a database URL."""
+import asyncio
 import sys
 from os import environ
 
+if "DOTENV" in environ:
+    from dotenv import load_dotenv
+
+    load_dotenv(environ["DOTENV"])
+
 SPACE, WORD = environ["SPACE"], environ["WORD"]
+INSERT = f"insert into {SPACE} values ('{WORD}') returning word"
 sys.tracebacklimit = 0
 
 
@@ -36,6 +43,41 @@ def sns():
     return topic
 
 
+def psycopg(url=""):
+    from psycopg import connect
+
+    return connect(url, autocommit=True).execute(INSERT).fetchone()
+
+
+def psycopg2(url=""):
+    from psycopg2 import connect
+
+    with connect(url) as connection, connection.cursor() as cursor:
+        cursor.execute(INSERT)
+        return cursor.fetchone()
+
+
+async def asyncpg(url=None):
+    from asyncpg import connect
+
+    return await (await connect(url)).fetchval(INSERT)
+
+
+def sqlalchemy(url="postgresql://"):
+    from sqlalchemy import create_engine, text
+
+    with create_engine(url).begin() as connection:
+        return connection.scalar(text(INSERT))
+
+
+async def sqlalchemy_asyncpg():
+    from sqlalchemy import text
+    from sqlalchemy.ext.asyncio import create_async_engine
+
+    async with create_async_engine("postgresql+asyncpg://").begin() as connection:
+        return await connection.scalar(text(INSERT))
+
+
 def kazoo():
     from kazoo.client import KazooClient
     from kazoo.security import CREATOR_ALL_ACL
@@ -49,4 +91,5 @@ def kazoo():
     return client.get(client.create(f"/{SPACE}/{WORD}", WORD.encode(), CREATOR_ALL_ACL, makepath=True))[0]
 
 
-print(globals()[sys.argv[1]]())
+result = globals()[sys.argv[1]](*(environ[name] for name in sys.argv[2:]))
+print(asyncio.run(result) if asyncio.iscoroutine(result) else result)

@@ -1,42 +1,76 @@
-/** What the suite of managed clusters needs. */
+/** What the suites of managed clusters need. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { buildEtcdPrograms } from '../../harness/etcd-releases.ts';
 import {
+  buildGoProgram,
   fail,
   installDebianPackages,
   installWithNpm,
   installWithPip,
   isOnPath,
   succeeds,
+  unpackDebianProgram,
 } from '../../harness/install.ts';
+import { installJavaLibrary } from '../../harness/java-programs.ts';
 import { installNpmClients } from '../../harness/npm-clients.ts';
 import { CACHE, pythonPackages } from '../../harness/paths.ts';
 import type { SuiteFolder } from '../suite-list.ts';
 
 export const CONSUL_PROGRAMS = join(CACHE, 'consul/bin');
+export const DRIVERS = join(CACHE, 'drivers');
+export const SYSTEMD_PARSER =
+  '/usr/lib/systemd/user-environment-generators/30-systemd-environment-d-generator';
 
 export const SUITES: SuiteFolder = {
   prefix: 'managed-',
-  suites: { readme: { isLong: true } },
+  suites: {
+    readme: { isLong: true, install: installCommands },
+    drivers: { isLong: true, install: installDrivers },
+  },
   install() {
     installDebianPackages([
       [isOnPath('ip'), 'iproute2'],
       [isOnPath('curl'), 'curl'],
       [isOnPath('psql'), 'postgresql-client'],
     ]);
-    buildEtcdPrograms('etcdctl');
     installNpmClients('@aws-sdk/client-s3', '@aws-sdk/client-sqs', '@aws-sdk/client-sns');
     installWithNpm(CACHE, { pg: '8.23.1' });
     installWithPip(pythonPackages('managed'), ['boto3==1.45.8', 'kazoo==2.11.0']);
-    const create = [
-      'micromamba',
-      'create',
-      '--yes',
-      '--channel=conda-forge',
-      `--prefix=${dirname(CONSUL_PROGRAMS)}`,
-    ];
-    if (!existsSync(join(CONSUL_PROGRAMS, 'consul')) && !succeeds([...create, 'consul=1.7.3'], 'show'))
-      fail('Could not install consul from conda-forge. Is micromamba installed?');
   },
 };
+
+function installCommands(): void {
+  buildEtcdPrograms('etcdctl');
+  const create = [
+    'micromamba',
+    'create',
+    '--yes',
+    '--channel=conda-forge',
+    `--prefix=${dirname(CONSUL_PROGRAMS)}`,
+  ];
+  if (!existsSync(join(CONSUL_PROGRAMS, 'consul')) && !succeeds([...create, 'consul=1.7.3'], 'show'))
+    fail('Could not install consul from conda-forge. Is micromamba installed?');
+}
+
+function installDrivers(): void {
+  installDebianPackages([[existsSync(SYSTEMD_PARSER), 'systemd']]);
+  if (!isOnPath('docker')) unpackDebianProgram(DRIVERS, { name: 'docker', from: 'docker.io' });
+  installWithNpm(CACHE, { postgres: '4.4.0', postgres3: 'npm:postgres@3.4.7', dotenv: '18.0.10' });
+  installWithPip(pythonPackages('drivers'), [
+    'asyncpg==0.32.0',
+    'psycopg[binary]==3.3.11',
+    'psycopg2-binary==2.9.13',
+    'sqlalchemy[asyncio]==2.1.10',
+    'python-dotenv==1.2.5',
+  ]);
+  buildGoProgram(join(DRIVERS, 'go-clients'), { module: join(import.meta.dirname, 'go') });
+  const libraries = join(installJavaLibrary('drivers'), '*');
+  if (
+    !succeeds(
+      ['javac', '-cp', libraries, '-d', DRIVERS, join(import.meta.dirname, 'JavaClients.java')],
+      'show',
+    )
+  )
+    fail('javac failed: see its output above.');
+}

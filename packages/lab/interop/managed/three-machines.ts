@@ -26,7 +26,7 @@ await Promise.all([second, third].map((host) => host.startUntil(printed, /is rea
 const [asRoot, ...firstSteps] = readme.block('admin.env') as [string, ...string[]];
 await third.run([asRoot, ...firstSteps].join('\n'));
 
-const credentials = new Section('cluster', 'Credentials');
+const credentials = new Section('../use/connect', 'Create credentials');
 await second.run(`${asRoot}
   ${[...credentials.block('user credentials'), ...credentials.block('create role')].join('\n')}
   for prefix in //queue/shop-- //topic/shop-- //files/shop/; do synod role grant-permission shop readwrite --prefix $prefix; done

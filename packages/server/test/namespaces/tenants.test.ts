@@ -155,7 +155,7 @@ test('the command that create suggests names the authority, and replaces the clu
   const output = await synod(...admin, 'namespace', 'create', 'new', `--port=${await freeNamespacePort()}`);
   assert.equal(
     /^Try it: ETCDCTL_ENDPOINTS=https:\S+ (.*)/m.exec(output)?.[1],
-    `ETCDCTL_CACERT=${authoritiesFile} ETCDCTL_USER=root:PASSWORD etcdctl put greeting hello`,
+    `ETCDCTL_CACERT=${authoritiesFile} ETCDCTL_USER=root:PASSWORD synod put greeting hello`,
   );
   await synod(...admin, 'namespace', 'delete', 'new', '--yes');
 });

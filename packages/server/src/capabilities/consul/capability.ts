@@ -14,6 +14,11 @@ export const consul: Capability<ConsulSettings> = {
     names: ['agent', 'import-consul', 'services', 'check-health'],
     load: async () => (await import('./commands/tools.ts')).addTools,
   },
+  helpLines: [
+    ['services, check-health', 'list Consul’s services, and explain their health'],
+    ['agent', 'run a host’s checks, and serve the cluster on its localhost'],
+    ['import-consul', 'copy the data of a running Consul'],
+  ],
   dev: {
     ports: [
       {
@@ -36,8 +41,8 @@ export const consul: Capability<ConsulSettings> = {
   managed: {
     // Agents need it.
     isOnByDefault: true,
-    variables: ({ addresses, authorityFile, user, secret }) => ({
-      CONSUL_HTTP_ADDR: `https://${addresses('consul')[0]}`,
+    variables: ({ addresses, authorityFile, user, secret, isViaAgent }) => ({
+      CONSUL_HTTP_ADDR: isViaAgent ? 'http://127.0.0.1:8500' : `https://${addresses('consul')[0]}`,
       CONSUL_HTTP_TOKEN: `${user}:${secret}`,
       CONSUL_CACERT: authorityFile,
     }),

@@ -29,6 +29,7 @@ export const files: Capability<FileSettings> = {
       'files restore': ['filesRestore', 'bring back a file, folder or bucket as it was'],
     }),
   },
+  helpLines: [['files', 'copy, list and restore files; manage buckets']],
   dev: {
     usesAccessKeys: true,
     ports: [
@@ -52,8 +53,8 @@ export const files: Capability<FileSettings> = {
     isPermanent: true,
     variables: (given) => ({
       ...signingVariables(given, given.settings['s3-region'] || FILE_FLAGS['s3-region'].default),
-      AWS_ENDPOINT_URL_S3: `https://${given.addresses('s3')[0]}`,
-      WEBDAV_URL: `https://${given.addresses('webdav')[0]}`,
+      AWS_ENDPOINT_URL_S3: `https://${given.addresses('s3', 8587)[0]}`,
+      WEBDAV_URL: `https://${given.addresses('webdav', 8588)[0]}`,
     }),
   },
   dashboard: async (host, settings) =>

@@ -31,7 +31,7 @@ export const keys: Capability<object> = {
         `ETCDCTL_ENDPOINTS=${urls}`,
         authorityFile && `ETCDCTL_CACERT=${authorityFile}`,
         hasRoot && 'ETCDCTL_USER=root:PASSWORD',
-        'etcdctl put greeting hello',
+        'synod put greeting hello',
       ]
         .filter(Boolean)
         .join(' '),

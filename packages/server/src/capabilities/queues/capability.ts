@@ -47,6 +47,7 @@ export const queues: Capability<SqsSettings> = {
       'topic delete': ['topicDelete', 'delete a topic with its subscriptions'],
     }),
   },
+  helpLines: [['queue, topic', 'send, receive and publish messages; manage jobs']],
   dev: {
     usesAccessKeys: true,
     ports: [
@@ -61,8 +62,8 @@ export const queues: Capability<SqsSettings> = {
   managed: {
     variables: (given) => ({
       ...signingVariables(given, given.settings['sqs-region'] || QUEUE_FLAGS['sqs-region'].default),
-      AWS_ENDPOINT_URL_SQS: `https://${given.addresses('queues')[0]}`,
-      AWS_ENDPOINT_URL_SNS: `https://${given.addresses('queues')[0]}`,
+      AWS_ENDPOINT_URL_SQS: `https://${given.addresses('queues', 8586)[0]}`,
+      AWS_ENDPOINT_URL_SNS: `https://${given.addresses('queues', 8586)[0]}`,
     }),
   },
   dashboard: async (host) => (await import('./dashboard-calls.ts')).dashboardPart(host),

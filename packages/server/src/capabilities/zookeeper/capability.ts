@@ -14,6 +14,7 @@ export const zookeeper: Capability<ZooKeeperSettings> = {
   clientCertificates: { zookeeper: 'usual' },
   configure: configureZooKeeper,
   tools: { names: ['import-znodes'], load: async () => (await import('./commands/tools.ts')).addTools },
+  helpLines: [['import-znodes', 'copy the data of a running ZooKeeper']],
   dev: {
     ports: [
       {

@@ -1,14 +1,16 @@
 /** `synod token` and `synod user credentials`: what lets a machine or an application into a managed cluster. */
-import { lstatSync } from 'node:fs';
+import { lstatSync, writeFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { TOKEN_ROLES } from '@synod/coordination/setup/setup-module.ts';
 import { isDirectory, mayWriteIn, writeWhole } from '@synod/network/files/durable-files.ts';
 import { pathWithHome } from '../../base/flags/home-path.ts';
 import { TOKEN_TTL_MS } from '../../member/managed/limits.ts';
 import { clientCommand } from '../../terminal/commands/client-command.ts';
-import { badArguments } from '../../terminal/commands/command-failure.ts';
+import { badArguments, CommandFailure } from '../../terminal/commands/command-failure.ts';
 import { booleanFlag, durationFlag, textFlag } from '../../terminal/commands/flags.ts';
 import { columns, firstWord, report } from '../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 import { callCluster } from './cluster-call.ts';
 
 export const tokenCreate = clientCommand({
@@ -83,34 +85,73 @@ export const tokenRevoke = clientCommand({
 
 export const userCredentials = clientCommand({
   usage: '<name> [options]',
-  description: `Writes one file with all that the user’s clients need. Each run makes a new secret. Earlier files and the user’s password stay valid.`,
+  description:
+    'Writes the environment variables that the user’s clients need. Each run creates a new secret. Earlier files and the user’s password stay valid. See docs/use/connect.md.',
   flags: {
-    file: textFlag('where to write it; empty: NAME.env'),
+    file: textFlag('where to write the file (default NAME.env)'),
+    format: textFlag(
+      'shell to source the file; plain for Docker, systemd and dotenv, with the CA in NAME-ca.pem',
+      {
+        default: 'shell',
+        choices: ['shell', 'plain'],
+      },
+    ),
+    'ca-path': textFlag('the path at which the application will find its copy of NAME-ca.pem'),
+    via: textFlag(
+      'connect through "agent", or through a load balancer whose host is in the setting certificate-hosts',
+    ),
     certificate: durationFlag(
-      'also write FILE.pem, with a client certificate that lasts this long, and its key',
-      { default: 0 },
+      'also write NAME.pem, with a client certificate that lasts this long, and its key',
+      {
+        default: 0,
+      },
     ),
   },
-  examples: ['synod user credentials shop', 'synod user credentials kubernetes --certificate 8760h'],
+  examples: [
+    'synod user credentials shop',
+    'synod user credentials shop --format plain --ca-path /etc/shop/shop-ca.pem',
+    'synod user credentials shop --via agent',
+    'synod user credentials kubernetes --certificate 8760h',
+  ],
   async run(context) {
     const user = firstWord(context, 'the name of a user');
-    const { file, certificate: certificateMs } = context.flags;
-    const path = resolve(pathWithHome(file || `${encodeURIComponent(user)}.env`));
-    const certificatePath = `${path.replace(/\.env$/, '')}.pem`;
-    const files = certificateMs > 0 ? [path, certificatePath] : [path];
-    for (const one of files) checkNewFile(one);
-    const { keyId, text, certificate } = await callCluster(context, 'createCredentials', {
-      user,
-      path,
-      certificateMs,
-    });
-    writeWhole(path, text);
-    if (certificate !== undefined) writeWhole(certificatePath, certificate);
+    const { file, format, via, 'ca-path': caPath, certificate: certificateMs } = context.flags;
+    const envFile = resolve(pathWithHome(file || `${encodeURIComponent(user)}.env`));
+    const stem = envFile.replace(/\.env$/, '');
+    const caFile = format === 'plain' || caPath !== '' ? `${stem}-ca.pem` : undefined;
+    const certificateFile = certificateMs > 0 ? `${stem}.pem` : undefined;
+    const files = [envFile, caFile, certificateFile].filter((path) => path !== undefined);
+    const path = pathWithHome(caPath) || (caFile ?? envFile);
+    if (isIP(via) === 0 && !/^[\w.-]*$/.test(via))
+      throw badArguments('--via takes "agent", or a host without a scheme and a port');
+    if (format === 'plain') checkPlainValues(user, path);
+    for (const newFile of files) checkNewFile(newFile);
+    const wanted = { user, path, certificateMs, format, via };
+    const { keyId, text, authorities, certificate } = await callCluster(context, 'createCredentials', wanted);
+    const revoke = `synod access-key delete ${keyId}`;
+    if (authorities === undefined && (caFile !== undefined || via !== ''))
+      throw new CommandFailure(
+        EXIT_FAILED,
+        `--format plain, --ca-path and --via need members of release 0.8.0 or later. Upgrade them, and remove the unused key: ${revoke}`,
+      );
+    writeWhole(envFile, text);
+    // The CA is public, and a container or a service often runs as another user.
+    if (caFile !== undefined) writeFileSync(caFile, authorities!, { mode: 0o644 });
+    if (certificateFile !== undefined) writeWhole(certificateFile, certificate!);
     return report(context, { keyId, files }, [
-      `Wrote ${files.join(' and ')}. To end its secret: synod access-key delete ${keyId}`,
+      `Wrote ${files.join(' and ')}. To revoke the secret: ${revoke}`,
     ]);
   },
 });
+
+/** Docker, systemd and dotenv share no way to quote a value. */
+function checkPlainValues(...values: string[]): void {
+  const unfit = values.find((value) => /[#$'"`\\\p{Cc}]|^ | $/u.test(value));
+  if (unfit !== undefined)
+    throw badArguments(
+      `--format plain cannot hold ${JSON.stringify(unfit)}: choose a user name and a --ca-path without quotes, #, $, \\ and outer spaces`,
+    );
+}
 
 function checkNewFile(path: string): void {
   if (!isDirectory(dirname(path)) || !mayWriteIn(dirname(path)))

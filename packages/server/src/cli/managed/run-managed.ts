@@ -7,7 +7,6 @@ import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { readIdentityFile } from '../../member/identity-file.ts';
 import { capabilitiesIn, LIVE_SETTINGS } from '../../member/managed/cluster-settings.ts';
-import { shellWord } from '../../member/managed/credentials.ts';
 import { JOIN_CALLS } from '../../member/managed/declared-calls.ts';
 import { SLOW_JOIN_MS, TOKEN_TTL_MS } from '../../member/managed/limits.ts';
 import {
@@ -27,6 +26,7 @@ import { BackupProblem } from '../../services/backup/backup-problem.ts';
 import { JoinRefusal, parseJoinToken } from '../../services/joining/join-token.ts';
 import { callWithToken } from '../../services/joining/token-call.ts';
 import { EXIT_FAILED, EXIT_USAGE } from '../../terminal/process/exit-codes.ts';
+import { shellWord } from '../../terminal/process/help-layout.ts';
 import { noteStart, refuseRootInOthers } from '../../terminal/process/last-start.ts';
 import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
 import { processSources, runMember } from '../member/run-member.ts';

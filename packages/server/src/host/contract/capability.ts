@@ -45,6 +45,8 @@ interface CapabilityOn<OwnHost, Settings> {
     readonly names: readonly string[];
     load(): Promise<(program: Command) => void>;
   };
+  /** Its lines in `synod --help`, which must name the first word of each command and tool. */
+  readonly helpLines?: readonly (readonly [commands: string, purpose: string])[];
   readonly dev: DevSupport;
   readonly managed?: ManagedSupport<Settings>;
   /** Undefined: no namespace can speak its protocol. */

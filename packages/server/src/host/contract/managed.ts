@@ -11,9 +11,15 @@ export interface ManagedSupport<Settings> {
   equip?(settings: Settings): Promise<void>;
   /** What its clients read from their environment. */
   variables(credentials: ClientCredentials): Record<string, string>;
+  /** Lines at the end of a credentials file, which only a shell runs. The variables then have the CA file's real path. */
+  readonly shellLines?: string;
 }
 
+/** `shell` is a script that contains the CA. `plain` has only lines of NAME=value, which Docker and systemd need. */
+export type CredentialsFormat = 'shell' | 'plain';
+
 export interface ClientCredentials {
+  readonly format: CredentialsFormat;
   readonly user: string;
   /** Of a login key. The secret is also a password of the user. */
   readonly keyId: string;
@@ -22,8 +28,14 @@ export interface ClientCredentials {
   readonly lastingSecret: string;
   readonly authorityFile: string;
   readonly settings: ClusterSettings;
-  /** HOST:PORT at every member: of the capability's port with this name, or else of the port for clients. */
-  addresses(port?: string): string[];
+  /** The application connects to the default ports of the agent on its own host. */
+  readonly isViaAgent: boolean;
+  /**
+   * HOST:PORT of every member, or of the agent or load balancer in front of them.
+   * @param port the name of one of the capability's ports. Default: the client port.
+   * @param agentPort where an agent forwards this port, if it does
+   */
+  addresses(port?: string, agentPort?: number): string[];
 }
 
 /** For clients that sign as Amazon's do. */

@@ -54,9 +54,11 @@ export interface TokenWanted {
 
 export interface CredentialsWanted {
   readonly user: string;
-  /** Of the authority's file. */
+  /** Where the application finds the CA file. */
   readonly path: string;
   readonly certificateMs: number;
+  readonly format?: string;
+  readonly via?: string;
 }
 
 /** Each rejects with OwnCallError or ConfigFailure. */
@@ -180,8 +182,8 @@ async function replaceSetup(
 
 async function createCredentials(
   call: ClusterCall,
-  { user, path: authorityFile, certificateMs }: CredentialsWanted,
-): Promise<{ keyId: string; text: string; certificate: string | undefined }> {
+  { user, path: authorityFile, certificateMs, format, via }: CredentialsWanted,
+): Promise<{ keyId: string; text: string; authorities?: string; certificate: string | undefined }> {
   const {
     host: { service },
     home,
@@ -199,6 +201,8 @@ async function createCredentials(
     keyId,
     text: credentialsText({
       capabilities: call.capabilities,
+      format: format === 'plain' ? 'plain' : 'shell',
+      via: typeof via === 'string' ? via : undefined,
       user,
       keyId,
       secret,
@@ -207,6 +211,7 @@ async function createCredentials(
       clientUrls,
       passphrases: home.passphrases,
     }),
+    authorities: setup.clients.trusted.join(''),
     certificate:
       lifetimeMs > 0
         ? issue(setup.clients, home.passphrases, { commonName: user, lifetimeMs, hosts: [], use: 'client' })

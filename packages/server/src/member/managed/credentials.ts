@@ -1,20 +1,25 @@
-/** A user's file of credentials: variables for every client, for a shell to source. A copy of it needs no other file. */
+/** A user's credentials file: the environment variables of every client. */
 
 import { isPlainLearner, type MemberFacts } from '@synod/coordination';
 import type { ClusterSetup } from '@synod/coordination/setup/setup-module.ts';
 import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import type { ClientCredentials } from '../../host/contract/managed.ts';
+import { shellWord } from '../../terminal/process/help-layout.ts';
 import { capabilitiesIn } from './cluster-settings.ts';
 import { hostAndPort, lastingSecret } from './managed-config.ts';
 
+const AGENT_CLIENT_PORT = 2379;
+
 export interface CredentialsOrder
-  extends Pick<ClientCredentials, 'user' | 'keyId' | 'secret' | 'authorityFile'> {
+  extends Pick<ClientCredentials, 'format' | 'user' | 'keyId' | 'secret' | 'authorityFile'> {
   readonly capabilities: readonly Capability[];
   readonly setup: ClusterSetup;
   /** Clients that take only one address get the first. */
   readonly clientUrls: readonly string[];
   readonly passphrases: readonly string[];
+  /** `agent`, or the host of a load balancer. Default: clients connect to the members. */
+  readonly via?: string | undefined;
 }
 
 /** Those of the voters and spares, with this member's first. */
@@ -26,44 +31,58 @@ export function clientUrlsOf(members: readonly MemberFacts[], self: string): str
 }
 
 export function credentialsText(order: CredentialsOrder): string {
-  const { user, keyId, secret, authorityFile, clientUrls, setup } = order;
-  const variables: Record<string, string> = {
-    SYNOD_ENDPOINTS: clientUrls.join(),
+  const { keyId, authorityFile, setup } = order;
+  const capabilities = capabilitiesIn(order.capabilities, setup.settings);
+  const variables = Object.entries(variablesOf(order, capabilities));
+  const title = `# Credentials for a Synod cluster. Keep them secret. To revoke them: synod access-key delete ${keyId}`;
+  if (order.format === 'plain')
+    return `${title}
+# For Docker, systemd and dotenv. A shell cannot source this format.
+${variables.map(([name, value]) => `${name}=${value}\n`).join('')}`;
+  const paths = variables.filter(([, value]) => value === authorityFile).map(([name]) => name);
+  return `${title}
+# Source this file in a shell. For Docker, systemd and dotenv: synod user credentials NAME --format plain
+${variables.map(([name, value]) => `export ${name}=${shellWord(value)}\n`).join('')}
+# Clients skip the text around a certificate, so a copy of this file can be its own CA file.
+SYNOD_AUTHORITY='
+${setup.clients.trusted.join('')}'
+[ -r "$SYNOD_CACERT" ] || if [ -n "\${BASH_SOURCE-}\${ZSH_VERSION-}" ]; then
+  for synod_variable in ${paths.join(' ')}; do
+    export "$synod_variable=$(realpath -- "\${BASH_SOURCE:-$0}")"
+  done
+else
+  echo "The CA file $SYNOD_CACERT is missing. Copy this credentials file there, or source it in bash or zsh." >&2
+fi
+${capabilities.map(({ managed }) => managed?.shellLines ?? '').join('')}`;
+}
+
+function variablesOf(order: CredentialsOrder, capabilities: readonly Capability[]): Record<string, string> {
+  const { user, secret, authorityFile, clientUrls, via } = order;
+  const isViaAgent = via === 'agent';
+  const addressesAt = (offset: number, agentPort?: number): string[] => {
+    if (isViaAgent && agentPort !== undefined) return [`127.0.0.1:${agentPort}`];
+    if (via && !isViaAgent) return [hostAndPort(via, portOf(clientUrls[0]!) + offset)];
+    return clientUrls.map((url) => hostAndPort(hostOf(url), portOf(url) + offset));
+  };
+  const clientAddresses = addressesAt(0, AGENT_CLIENT_PORT);
+  const ofCapabilities = capabilities.map(({ name, managed, dev }) =>
+    managed?.variables({
+      ...order,
+      isViaAgent,
+      addresses(portName, agentPort) {
+        const port = dev.ports.find(({ name }) => name === portName);
+        return port === undefined ? clientAddresses : addressesAt(port.offset, agentPort);
+      },
+      settings: order.setup.settings,
+      lastingSecret: lastingSecret(order.passphrases, name, user),
+    }),
+  );
+  const own = {
+    SYNOD_ENDPOINTS: clientAddresses.map((address) => `https://${address}`).join(),
     SYNOD_USER: user,
     SYNOD_PASSWORD: secret,
     SYNOD_CACERT: authorityFile,
     NODE_EXTRA_CA_CERTS: authorityFile,
   };
-  for (const { name, managed, dev } of capabilitiesIn(order.capabilities, setup.settings)) {
-    const addresses = (port?: string): string[] => {
-      const offset = dev.ports.find((one) => one.name === port)?.offset ?? 0;
-      return clientUrls.map((url) => hostAndPort(hostOf(url), portOf(url) + offset));
-    };
-    Object.assign(
-      variables,
-      managed?.variables({
-        ...order,
-        addresses,
-        settings: setup.settings,
-        lastingSecret: lastingSecret(order.passphrases, name, user),
-      }),
-    );
-  }
-  const paths = Object.keys(variables).filter((name) => variables[name] === authorityFile);
-  return `# Credentials for a Synod cluster. Keep them secret. To end them: synod access-key delete ${keyId}
-${Object.entries(variables)
-  .map(([name, value]) => `export ${name}=${shellWord(value)}`)
-  .join('\n')}
-
-# Clients skip the text around a certificate. So in bash and zsh, a copy on another machine names itself as the authority's file.
-SYNOD_AUTHORITY='
-${setup.clients.trusted.join('')}'
-[ -r "$SYNOD_CACERT" ] || for synod_variable in ${paths.join(' ')}; do
-  export "$synod_variable=$(realpath -- "\${BASH_SOURCE:-$0}")"
-done
-`;
-}
-
-export function shellWord(text: string): string {
-  return /^[\w.,:/@%+=-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+  return Object.assign(own, ...ofCapabilities);
 }

@@ -207,6 +207,7 @@ export class ManagedMember {
     if (key === undefined) return false;
     const text = credentialsText({
       capabilities: this.capabilities,
+      format: 'shell',
       user: ROOT,
       keyId: key.id,
       secret: key.secret,

@@ -22,6 +22,10 @@ export function definitions(
     .join('\n');
 }
 
+export function examplesText(...commands: string[]): string {
+  return `\nExamples:\n${commands.map((command) => `  ${command}`).join('\n')}`;
+}
+
 function wrap(text: string, columns: number): string[] {
   const lines: string[] = [];
   for (const word of text.split(/\s+/)) {
@@ -54,4 +58,9 @@ export function alignedText(rows: readonly (readonly string[])[]): string {
 /** A member's name must not control the terminal. */
 export function printable(text: string): string {
   return text.replace(/\p{C}/gu, '?');
+}
+
+/** Quotes a word of a command that a user or a shell will run. */
+export function shellWord(text: string): string {
+  return /^[\w.,:/@%+=-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -52,12 +52,12 @@ export function databaseUrl({ url = urlOfEnvironment() || devUrl() }: DatabaseUr
   };
 }
 
-/** A file of credentials has one member in `DATABASE_URL`, and all in `PGHOST` and `PGPORT`. */
+/** A credentials file has one member in `DATABASE_URL`, and all in `PGHOST` and `PGPORT`. */
 function urlOfEnvironment(): string | undefined {
   const { DATABASE_URL: url, PGHOST: hosts = '', PGPORT: ports = '' } = process.env;
   const places = hosts
     .split(',')
-    .map((host, at) => `${isIP(host) === 6 ? `[${host}]` : host}:${ports.split(',')[at]}`);
+    .map((host, at) => `${isIP(host) === 6 ? `[${host}]` : host}:${ports.split(',')[at] ?? ports}`);
   return url?.replace(`@${places[0]}/`, `@${places.join()}/`);
 }
 

@@ -13,5 +13,5 @@ export function devHostsFile(dataDirectory: string): string {
 
 export function devDatabaseUrl(endpoint: string, dataDirectory: string): string {
   const password = readFileSync(devPasswordFile(dataDirectory), 'utf8').trim();
-  return `postgres://postgres:${encodeURIComponent(password)}@${endpoint}/postgres`;
+  return `postgresql://postgres:${encodeURIComponent(password)}@${endpoint}/postgres`;
 }

@@ -57,10 +57,12 @@ async function scriptOnStdin(): Promise<string> {
 
 /** Unlike arguments, variables are hidden from other users. */
 function variablesOf({ hosts, user, password, database, options }: DatabaseUrl): NodeJS.ProcessEnv {
+  const ports = hosts.map(({ port }) => port);
   return {
     ...Object.fromEntries(Array.from(options, ([name, value]) => [variableOf(name), value])),
     PGHOST: hosts.map(({ host }) => host).join(),
-    PGPORT: hosts.map(({ port }) => port).join(),
+    // A list would stop `psql -h`.
+    PGPORT: new Set(ports).size === 1 ? String(ports[0]) : ports.join(),
     PGUSER: user,
     PGPASSWORD: password,
     PGDATABASE: database,

@@ -1,6 +1,7 @@
 /** The commands below `synod postgres`, with their flags and help. A command's code is loaded only when it runs. */
 import { type Command, Option } from 'commander';
 import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
+import { examplesText } from '../../../terminal/process/help-layout.ts';
 import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 
 const URL_HELP = `
@@ -11,7 +12,7 @@ else the cluster of "synod dev --with postgres" in this directory. For TLS it ta
 `;
 
 const examples = (...lines: string[]): string =>
-  `\nExamples:\n${lines.map((line) => `  synod postgres ${line}`).join('\n')}`;
+  examplesText(...lines.map((line) => `synod postgres ${line}`));
 
 export function addTools(program: Command): void {
   const postgres = program

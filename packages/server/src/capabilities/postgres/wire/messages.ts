@@ -138,7 +138,8 @@ export function readStartup(body: Buffer): StartupRequest {
       'the startup message is not a list of names and values',
     );
   const pairs = Array.from(text.matchAll(/([^\0]+)\0([^\0]*)\0/g), ([, name, value]) => [name, value]);
-  return { version, parameters: Object.fromEntries(pairs) };
+  // postgres.js 3 sends this option of DATABASE_URL to the server, and PostgreSQL would refuse the connection.
+  return { version, parameters: Object.fromEntries(pairs.filter(([name]) => name !== 'sslrootcert')) };
 }
 
 export function report(

@@ -6,7 +6,6 @@ import { type ListedNamespace, NAMESPACE_FIGURES } from '@synod/dashboard/glance
 import { onlyLineOf } from '@synod/network/files/file-text.ts';
 import { bytesOfSize } from '../../../base/flags/flag-values.ts';
 import { CAPABILITIES } from '../../../capabilities/list.ts';
-import { shellWord } from '../../../member/managed/credentials.ts';
 import { NAMESPACE_CALLS } from '../../../services/namespaces/declared-calls.ts';
 import type { NamespaceChanged } from '../../../services/namespaces/namespace-calls.ts';
 import { protocolsOf } from '../../../services/namespaces/protocols.ts';
@@ -21,7 +20,7 @@ import {
   report,
 } from '../../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED } from '../../../terminal/process/exit-codes.ts';
-import { printable } from '../../../terminal/process/help-layout.ts';
+import { printable, shellWord } from '../../../terminal/process/help-layout.ts';
 import { confirm } from '../confirm.ts';
 
 const PROTOCOLS = protocolsOf(CAPABILITIES);
