@@ -134,12 +134,12 @@ function* valuesAt(fields: unknown, key: string, meter: ApplyMeter): Generator<v
   for (let start = 0; start <= key.length && values.length > 0; ) {
     const dot = key.indexOf('.', start);
     const name = key.slice(start, dot < 0 ? undefined : dot);
-    const found: unknown[][] = [];
+    const found: unknown[] = [];
     for (const value of values) {
-      found.push(valuesUnder(value, name, meter));
+      for (const inner of valuesUnder(value, name, meter)) found.push(inner);
       if (meter.spend(1, name.length)) yield;
     }
-    values = found.flat();
+    values = found;
     start += name.length + 1;
   }
   return values;
@@ -150,10 +150,33 @@ class JoinedObject {
   readonly pairs: [name: string, value: unknown][] = [];
 }
 
+/** The filters of all subscriptions read the same objects, so each object is searched for dots once. */
+const DOTTED = new WeakMap<object, boolean>();
+
+function hasDottedName(fields: object, meter: ApplyMeter): boolean {
+  if (!DOTTED.has(fields)) {
+    const names = Object.keys(fields);
+    meter.spend(names.length);
+    DOTTED.set(
+      fields,
+      names.some((name) => name.includes('.')),
+    );
+  }
+  return DOTTED.get(fields) === true;
+}
+
 /** `name` has no dot. A list stands for its items. */
 function valuesUnder(fields: unknown, name: string, meter: ApplyMeter): unknown[] {
   if (!isRecord(fields)) return [];
-  const pairs = fields instanceof JoinedObject ? fields.pairs : Object.entries(fields);
+  if (fields instanceof JoinedObject) return joinedUnder(fields.pairs, name, meter);
+  if (hasDottedName(fields, meter)) return joinedUnder(Object.entries(fields), name, meter);
+  const value = Object.hasOwn(fields, name) ? fields[name] : [];
+  const values = Array.isArray(value) ? value.flat(DEPTH_MAX - 1) : [value];
+  meter.spend(values.length);
+  return values;
+}
+
+function joinedUnder(pairs: JoinedObject['pairs'], name: string, meter: ApplyMeter): unknown[] {
   const prefix = `${name}.`;
   const joined = new JoinedObject();
   const others: unknown[] = [];
