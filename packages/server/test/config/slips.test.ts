@@ -91,6 +91,7 @@ test('variables lose their quotes and line ends, and a secret may contain anythi
   const environment = {
     ETCD_NAME: '"m#1"\r',
     ETCD_SNAPSHOT_COUNT: '"5" ',
+    ETCD_POSTGRES_SETTINGS: "timezone='UTC'",
     ETCD_DISCOVERY_PASSWORD: 'a # b ',
     ETCD_BACKUP_TARGET: 's3://backups',
     AWS_ACCESS_KEY_ID: '"id"\r',

@@ -79,7 +79,10 @@ const SLIPS: readonly (readonly [pattern: RegExp, problem: string])[] = [
     /^\s|\s$/,
     'begins or ends with white space, which Docker keeps as part of the value. Remove the white space.',
   ],
-  [/^["'“‘]|["'”’]$/, 'has a quotation mark that is unpaired or typographic. Remove the quotation mark.'],
+  [
+    /^[“‘]|^["'][^"']*$|^[^"']*["'”’]$/,
+    'has a quotation mark that is unpaired or typographic. Remove the quotation mark.',
+  ],
 ];
 
 /**
