@@ -8,6 +8,7 @@ import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type BuildOptions, build, type Plugin } from 'esbuild';
 import { buildDashboard } from '../packages/dashboard/build.ts';
+import { releaseCommit } from '../packages/server/src/base/release/release-commit.ts';
 import { declarePackageTypes, sourceOf } from './declarations.ts';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
@@ -104,6 +105,8 @@ const OPTIONS: BuildOptions = {
   format: 'esm',
   platform: 'node',
   target: 'node22',
+  // The build of a container sees no git history, and is given the commit.
+  define: { BUILT_COMMIT: JSON.stringify(process.env['SYNOD_COMMIT'] || releaseCommit()) },
   sourcemap: true,
   sourcesContent: false,
   logLevel: 'warning',

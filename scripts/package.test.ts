@@ -208,5 +208,8 @@ test('installed from a git URL, npm builds the package and its command runs', (c
   const directory = application(context, `git+file://${repository(context)}`);
   const installed = readdirSync(join(directory, 'node_modules', 'synod')).sort();
   assert.deepEqual(installed, ['LICENSE', 'README.md', 'dist', 'package.json']);
-  assert.match(run(directory, join(directory, 'node_modules', '.bin', 'synod'), 'version'), /^synod \d/);
+  assert.match(
+    run(directory, join(directory, 'node_modules', '.bin', 'synod'), 'version'),
+    /^synod \d.*\ncommit [\da-f]{8}/s,
+  );
 });

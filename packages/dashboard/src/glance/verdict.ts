@@ -53,6 +53,8 @@ export interface MemberSite {
 /** Members are given by name. What a member has not reported is missing. */
 export interface MemberVerdict {
   readonly name: string;
+  /** Undefined: the member does not answer. */
+  readonly release?: string | undefined;
   /** Only a spare has it: the groups in which it votes. */
   readonly spareVotesIn?: readonly string[] | undefined;
   readonly rank?: number | undefined;

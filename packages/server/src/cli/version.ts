@@ -1,5 +1,6 @@
 /** `synod version`. */
 
+import { releaseCommit } from '../base/release/release-commit.ts';
 import { releaseVersion } from '../base/release/release-version.ts';
 import { ETCD_DEFAULTS } from '../capabilities/keys/calls/limits.ts';
 
@@ -9,6 +10,7 @@ export interface VersionFacts {
   readonly etcd: string;
   readonly node: string;
   readonly platform: string;
+  readonly commit: string;
 }
 
 export function versionFacts(): VersionFacts {
@@ -17,10 +19,11 @@ export function versionFacts(): VersionFacts {
     etcd: ETCD_DEFAULTS.serverVersion,
     node: process.versions.node,
     platform: `${process.platform}/${process.arch}`,
+    commit: releaseCommit(),
   };
 }
 
 export function versionText(): string {
-  const { synod, etcd, node, platform } = versionFacts();
-  return `synod ${synod}\nserves clients of etcd as ${etcd}\nnode ${node}, ${platform}\n`;
+  const { synod, etcd, node, platform, commit } = versionFacts();
+  return `synod ${synod}\nserves clients of etcd as ${etcd}\nnode ${node}, ${platform}\ncommit ${commit}\n`;
 }

@@ -237,6 +237,7 @@ const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]]
     '',
     /^failure Alarm NOSPACE: the memory of m1 is full/,
   ],
+  [surveyOf([{}, {}, { report: { release: '0.1.0' } }]), '', /^warning .*; pre-0.8 at m3/],
   [surveyOf([{}, OLDER, OLDER]), 'm2', /^warning .*releases: 1 at m1; an older one at m2 and m3/],
   [
     surveyOf([{ q: { followers: ['m2'] } }, OLDER, OLDER]),

@@ -128,6 +128,13 @@ async function credentials(machine: ManagedMachine): Promise<void> {
   assert.deepEqual(await statuses(), [401, 401]);
   assert.match(await machine.refusal('get shop/a', one), /authentication failed/);
 
+  const forDocker = await fileOfShop(machine, 'docker', ' --format=plain');
+  assert.equal(forDocker['SYNOD_CACERT'], join(machine.root, 'docker-ca.pem'));
+  await machine.synod('get shop/a', forDocker);
+  assert.match(await machine.refusal('user credentials shop --format=plain --ca-path=/a#b'), /cannot hold/);
+  assert.match(await machine.refusal('user credentials shop --via=https://balancer'), /without a scheme/);
+  assert.match(await machine.synod('health'), /^Release \d+\.\d+\.\d+ runs on m1\.$/m);
+
   const moved = join(machine.root, "it's moved");
   renameSync(join(machine.root, 'two.env'), moved);
   const program = `const synod = await (await import('@synod/sdk')).connect(); console.log((await synod.get('shop/a')).value); await synod.close()`;

@@ -4,6 +4,7 @@ import type { MemberReport } from '@synod/coordination/control/member-report.ts'
 import type { SurveyedGroup, SurveyedMember } from '@synod/coordination/control/survey.ts';
 import { among, idsOf, isOn, isOutOfUse, type Survey } from '@synod/coordination/control/survey.ts';
 import { countText, listText } from '@synod/dashboard/text/quantities.ts';
+import { releaseName } from '../../base/release/release-version.ts';
 import { degraded, type HealthFinding, warning } from '../../host/health.ts';
 import { groupsText } from './group-findings.ts';
 import { isUnheard } from './network-verdict.ts';
@@ -159,7 +160,7 @@ function lackOfRank({ listed, voters }: Survey): HealthFinding[] {
 
 function differingReleases(survey: Survey): HealthFinding[] {
   const releases = valuesText(survey, ({ state, report }) =>
-    state === 'older' ? 'an older one' : report?.release,
+    state === 'older' ? 'an older one' : report && releaseName(report.release),
   );
   if (releases === undefined) return [];
   return [

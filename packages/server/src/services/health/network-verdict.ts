@@ -1,7 +1,9 @@
 /** The links between the members, from the reports of both ends. */
+
 import { isSpare } from '@synod/coordination';
 import type { Survey, SurveyedMember } from '@synod/coordination/control/survey.ts';
 import type { MemberVerdict } from '@synod/dashboard/glance/verdict.ts';
+import { releaseName } from '../../base/release/release-version.ts';
 
 /** Whether the messages of one member get lost on their way to another, although it has a link there. */
 export function isUnheard(from: SurveyedMember, at: SurveyedMember): boolean {
@@ -25,6 +27,7 @@ export function memberVerdicts(survey: Survey): MemberVerdict[] {
     });
     return {
       name: survey.nameOf(id),
+      release: report && releaseName(report.release),
       spareVotesIn: isSpare(member)
         ? survey.groups.flatMap(({ name, voterSets }) => (voterSets.flat().includes(id) ? name : []))
         : undefined,

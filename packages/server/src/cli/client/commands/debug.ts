@@ -11,6 +11,7 @@ import { RPC } from '@synod/client/rpc.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { pathWithHome } from '../../../base/flags/home-path.ts';
 import { disclosedText } from '../../../base/log/disclosure.ts';
+import { releaseCommit } from '../../../base/release/release-commit.ts';
 import { releaseVersion } from '../../../base/release/release-version.ts';
 import { ARCHIVE_END, archiveEntry } from '../../../services/backup/backup-archive.ts';
 import {
@@ -61,7 +62,7 @@ export const debug = clientCommand({
       );
       const entry = (names: readonly string[], bytes: Uint8Array): Buffer =>
         archiveEntry({ name: [folder, ...names.map(fileName)].join('/'), owner: '', bytes });
-      const summary = { takenAt, release: releaseVersion(), notes };
+      const summary = { takenAt, release: releaseVersion(), commit: releaseCommit(), notes };
       const entries = subjects.flatMap(({ ID, name }, at) =>
         Object.entries(reports[at]!.files).map(([file, content]) =>
           entry([`${name.slice(0, 24)}-${ID}`, file], gunzipSync(Buffer.from(content, 'base64'))),

@@ -120,10 +120,18 @@ function linesOf(context: OwnContext, verdict: HealthVerdict): string[] {
       `  ${remedy}`,
     ]),
     ...(rows.length === 0 ? [] : ['', ...layOut(['Group', 'Leader', 'Voting', 'Lag'], rows)]),
+    ...releaseLines(verdict),
     ...spareLines(verdict),
     ...networkLines(context, verdict),
     ...observerLines(verdict.observers, layOut),
   ];
+}
+
+function releaseLines({ members = [] }: HealthVerdict): string[] {
+  const lines = [...Map.groupBy(members, ({ release }) => release)].flatMap(([release, running]) =>
+    release === undefined ? [] : `Release ${release} runs on ${listText(running.map(({ name }) => name))}.`,
+  );
+  return lines.length === 0 ? [] : ['', ...lines];
 }
 
 function spareLines({ members = [] }: HealthVerdict): string[] {
