@@ -5,6 +5,10 @@
  */
 import './compile-cache.js';
 
+// `synod help lease grant` means `synod lease grant --help`.
+if (process.argv[2] === 'help' && /^(?!help$)[a-z]/.test(process.argv[3] ?? ''))
+  process.argv = [...process.argv.toSpliced(2, 1).filter((word) => !word.startsWith('-')), '--help'];
+
 const [command, ...rest] = process.argv.slice(2);
 /** The member's commands that are not client commands, and flags that ask for help or the version. */
 const NOT_CLIENT = /^(init|join|service|dev|sim|check|rebuild|help|version|-h|--help|-v|-V|--?version)$/;

@@ -8,8 +8,7 @@ import { pathWithHome } from '../base/flags/home-path.ts';
 import { withoutPasswords } from '../base/log/disclosure.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
 import { EXIT_OK, EXIT_USAGE } from '../terminal/process/exit-codes.ts';
-import { definitions, HELP_COLUMNS } from '../terminal/process/help-layout.ts';
-import type { CommandTable } from './command-table.ts';
+import { examplesText, HELP_COLUMNS } from '../terminal/process/help-layout.ts';
 import type { DevOptions } from './dev/dev-options.ts';
 import { DEV_CHOICES, devPortLines } from './dev/dev-ports.ts';
 import { addManagedCommands } from './managed/managed-help.ts';
@@ -20,21 +19,17 @@ import { startHelp } from './start-help.ts';
 const MEMBERS_MAX = 9;
 const OBSERVERS_MAX = 100;
 const PORT_MAX = 65_535;
-const CLIENT_NAME_COLUMNS = 26;
 
 /** All commands with their flags. Also describes them to shell completion. */
 export async function commandLineProgram(): Promise<Command> {
-  const { allCommands } = await import('./command-list.ts');
-  const program = memberProgram().addHelpText('after', helpEnd(await allCommands()));
+  const program = memberProgram();
+  program.helpInformation = (await import('./main-help.ts')).mainHelp;
   for (const { tools } of CAPABILITIES) (await tools?.load())?.(program);
   return program;
 }
 
 function memberProgram(): Command {
   const program: Command = new Command('synod')
-    .description(
-      `A consensus engine with Raft and Multi-Paxos, and on it: ${CAPABILITIES.map(({ name }) => name).join(', ')}.`,
-    )
     .exitOverride()
     .configureOutput({
       getOutHelpWidth: helpColumns,
@@ -57,6 +52,10 @@ export async function runCommandLine(argv: readonly string[]): Promise<void> {
   const own = memberProgram();
   const isOwn = own.commands.some((command) => command.name() === first);
   const program: Command = isOwn ? own : await commandLineProgram();
+  if (/^(help|--help|-h)$/.test(first ?? '') && rest[0] === '--all') {
+    const { fullHelp } = await import('./main-help.ts');
+    return void process.stdout.write(await fullHelp(program));
+  }
   try {
     if (first === undefined) program.help();
     // etcd accepts these too.
@@ -73,25 +72,6 @@ export async function runCommandLine(argv: readonly string[]): Promise<void> {
 function helpColumns(): number {
   return Math.min(HELP_COLUMNS, process.stdout.columns ?? HELP_COLUMNS);
 }
-
-const helpEnd = ({ clientCommands }: CommandTable): string => `
-Client commands (see synod COMMAND --help), with etcdctl's names, options and exit codes:
-${definitions(
-  Object.entries(clientCommands).map(([name, { summary }]) => [`  ${name}`, summary]),
-  CLIENT_NAME_COLUMNS,
-)}
-
-Examples:
-  synod dev                        run three members on this machine, to try things out
-  synod dev --members 5 --verbose
-  synod init                       found a cluster for production; it prints what to do next
-  synod start --name m1 --data-dir /var/lib/synod
-  synod version --json
-  synod put greeting hello
-  synod get --prefix ""
-
-Exit codes: 0 success, 1 failure (the last line says why), 2 invalid command line.
-`;
 
 const DEV_HELP_END = `
 Member i, counted from 0, listens on BASE + 10 i for clients and on BASE + 10 i + 1 for peers.
@@ -135,7 +115,7 @@ function addStart(program: Command): void {
 function addVersion(program: Command): void {
   program
     .command('version')
-    .description('show the version')
+    .description('show the release and its commit')
     .option('--json', 'print JSON')
     .showHelpAfterError("See 'synod version --help'.")
     .addHelpText('after', VERSION_HELP_END)
@@ -212,6 +192,7 @@ function addCheck(program: Command): void {
     .command('check')
     .description('check whether a recorded history is linearizable')
     .argument('<file>', 'one JSON operation per line (see docs/internals/simulator.md); -: standard input')
+    .addHelpText('after', examplesText('synod check history.jsonl'))
     .action(async (file: string) => {
       const { checkHistoryFile } = await import('./check-history.ts');
       process.exitCode = await checkHistoryFile(file);

@@ -66,7 +66,7 @@ const CLIENT_COMMANDS = {
     health: ['health', 'say whether everything is served, and who may be stopped'],
   }),
   ...commandsOf(() => import('./client/commands/recover.ts'), {
-    recover: ['recover', 'go on from the survivors, after a majority is lost for good'],
+    recover: ['recover', 'continue from the survivors, after a majority is lost for good'],
   }),
   ...commandsOf(() => import('./client/commands/top.ts'), {
     top: ['top', 'show the members, their load and what is wrong, until you press q'],
@@ -127,10 +127,10 @@ const CLIENT_COMMANDS = {
     'user revoke-role': ['userRevokeRole', 'take a role from a user'],
   }),
   ...commandsOf(() => import('./managed/access-commands.ts'), {
-    'user credentials': ['userCredentials', 'write one file with which an application connects'],
-    'token create': ['tokenCreate', 'make a token with which members, observers or agents join'],
+    'user credentials': ['userCredentials', 'write a credentials file for an application'],
+    'token create': ['tokenCreate', 'create a join token for members, observers or agents'],
     'token list': ['tokenList', 'list the tokens'],
-    'token revoke': ['tokenRevoke', 'end a token'],
+    'token revoke': ['tokenRevoke', 'revoke a token'],
   }),
   ...commandsOf(() => import('./client/commands/role.ts'), {
     'role add': ['roleAdd', 'add a role'],
@@ -141,7 +141,7 @@ const CLIENT_COMMANDS = {
     'role revoke-permission': ['roleRevokePermission', 'take a permission from a role'],
   }),
   ...commandsOf(() => import('./client/commands/access-key.ts'), {
-    'access-key add': ['accessKeyAdd', 'make credentials with which a user signs requests'],
+    'access-key add': ['accessKeyAdd', 'create an access key for a user'],
     'access-key list': ['accessKeyList', 'list the access keys'],
     'access-key delete': ['accessKeyDelete', 'delete an access key'],
   }),
@@ -152,8 +152,8 @@ const CLIENT_COMMANDS = {
     'config set': ['configSet', 'change a setting at all members'],
     'config unset': ['configUnset', 'give a setting its default'],
     'authority list': ['authorityList', 'list the certificate authorities'],
-    'authority rotate': ['authorityRotate', 'let a new authority sign all certificates'],
-    'authority retire': ['authorityRetire', 'stop trusting the old authorities'],
+    'authority rotate': ['authorityRotate', 'let a new CA sign all certificates'],
+    'authority retire': ['authorityRetire', 'stop trusting the old CAs'],
   }),
   ...commandsOf(() => import('./client/commands/import-etcd.ts'), {
     'import-etcd': ['importEtcd', 'copy the keys of a running etcd with their revisions, and verify them'],

@@ -27,7 +27,7 @@ export async function describeCommandLine(): Promise<CommandLineDescription> {
     name: 'help',
     summary: 'show the help of a command',
     flags: [],
-    places: [others.map(({ name }) => name)],
+    places: [[...(await allCommands()).firstWords]],
   };
   return {
     commands: [...clients, ...others, help],

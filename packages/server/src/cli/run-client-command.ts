@@ -82,7 +82,7 @@ export async function runClientCommand(
       return EXIT_FAILED;
     case 'group': {
       const { groupHelp } = await import('./client/help.ts');
-      terminal.out(Buffer.from(groupHelp(found.name, table.clientCommands)));
+      terminal.out(Buffer.from(await groupHelp(found.name, table.clientCommands)));
       return EXIT_OK;
     }
     case 'command':

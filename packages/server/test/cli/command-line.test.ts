@@ -1,8 +1,12 @@
 /** The commands of `synod` as processes: output and exit codes. */
 
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
+import { commandLineProgram } from '../../src/cli/command-line.ts';
+import { allCommands } from '../../src/cli/command-list.ts';
+import { mainHelp } from '../../src/cli/main-help.ts';
 import { flagsWith } from '../../src/member/config/flags.ts';
 import { run } from './synod-process.ts';
 
@@ -10,22 +14,18 @@ const FLAGS = flagsWith(CAPABILITIES);
 
 const done = { code: 0, stderr: '' };
 
-test('--help of every command prints examples to stdout and exits with 0', async (context) => {
+test('help prints examples to stdout and exits with 0', async (context) => {
   const cases: readonly (readonly [args: readonly string[], words: RegExp])[] = [
     [[], /Usage: synod/],
     [['--help'], /Usage: synod/],
     [['start', '--help'], /Usage: synod start/],
     [['start', '-h'], /Usage: synod start/],
     [['help', 'start'], /Usage: synod start/],
-    [['dev', '--help'], /Usage: synod dev/],
-    [['version', '--help'], /Usage: synod version/],
-    [['rebuild', '--help'], /Usage: synod rebuild/],
-    [['sim', '--help'], /Usage: synod sim/],
-    [['import-consul', '--help'], /Usage: synod import-consul/],
-    [['import-znodes', '--help'], /Usage: synod import-znodes/],
-    [['services', '--help'], /Usage: synod services/],
+    [['init', '--help'], /Usage: synod init/],
     [['agent', '--help'], /Usage: synod agent/],
-    [['check-health', '--help'], /Usage: synod check-health/],
+    [['help', 'lease'], /Usage: synod lease COMMAND/],
+    [['help', 'put', '--', 'key'], /Usage: synod put/],
+    [['help', 'postgres', 'status'], /Usage: synod postgres status/],
   ];
   const endings = await Promise.all(cases.map(([args]) => run(context, args)));
   endings.forEach(({ stdout, ...rest }, at) => {
@@ -39,6 +39,24 @@ test('--help of every command prints examples to stdout and exits with 0', async
   for (const flag of Object.keys(FLAGS)) assert.ok(endings[2]!.stdout.includes(flag), flag);
 });
 
+test('the main help fits a screen, and leads to every command and its examples', async (context) => {
+  const table = await allCommands();
+  assert.ok(mainHelp().split('\n').length < 60);
+  const named = [...mainHelp().matchAll(/^ {2}([a-z-]+(?:, [a-z-]+)*) {2}/gm)].flatMap(([, words]) =>
+    words!.split(', '),
+  );
+  assert.deepEqual([...named, 'help'].sort(), [...table.firstWords].sort());
+  const { stdout } = await run(context, ['help', '--all']);
+  for (const name of [...Object.keys(table.clientCommands), 'init', 'postgres hand-over'])
+    assert.match(stdout, new RegExp(`^  ${name}  +\\w`, 'm'));
+  for (const command of (await commandLineProgram()).commands.flatMap((top) => [top, ...top.commands])) {
+    let help = '';
+    command.configureOutput({ writeOut: (text) => (help += text) }).outputHelp();
+    assert.match(help, /^Examples:\n {2}\S/m, command.name());
+    assert.doesNotMatch(help, /^.{101}/mu, command.name());
+  }
+});
+
 test('prints the version as text or JSON', async (context) => {
   const commands = [['version'], ['--version'], ['start', '--version'], ['version', '--json']];
   const [text, alias, asEtcd, json] = await Promise.all(commands.map((args) => run(context, args)));
@@ -46,7 +64,12 @@ test('prints the version as text or JSON', async (context) => {
   assert.equal(alias!.stdout, text!.stdout);
   assert.equal(asEtcd!.stdout, text!.stdout);
   const facts = JSON.parse(json!.stdout) as Record<string, string>;
-  assert.deepEqual(Object.keys(facts), ['synod', 'etcd', 'node', 'platform']);
+  assert.deepEqual(Object.keys(facts), ['synod', 'etcd', 'node', 'platform', 'commit']);
+  const { stdout: head } = spawnSync('git', ['rev-parse', 'HEAD'], {
+    cwd: import.meta.dirname,
+    encoding: 'utf8',
+  });
+  assert.ok(text!.stdout.includes(`\ncommit ${head?.slice(0, 8) || 'unknown'}`));
   assert.equal(facts['node'], process.versions.node);
 });
 

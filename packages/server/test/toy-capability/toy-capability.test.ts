@@ -48,7 +48,8 @@ test('a member opens and closes its port, and has its command and health', async
 });
 
 test('the help names it, and synod dev --with serves it', async (t) => {
-  assert.match(await synod('--help'), /^ {2}toy greet +set the greeting$/m);
+  assert.match(await synod('--help'), /^ {2}toy\b.* use toy$/m);
+  assert.match(await synod('help --all'), /^ {2}toy greet +set the greeting$/m);
   const directory = mkdtempSync(join(tmpdir(), 'synod-toy-'));
   const port = await freeBasePort(1);
   const options = ['--members=1', `--base-port=${port}`, `--data-dir=${directory}`, '--no-dashboard'];

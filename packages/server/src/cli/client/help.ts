@@ -1,16 +1,13 @@
 /** Writes the help of client commands from their tables of flags. */
 
-import type { ClientCommand } from '../../terminal/commands/client-command.ts';
+import type { ClientCommand, ListedCommands } from '../../terminal/commands/client-command.ts';
 import type { Flag, Flags } from '../../terminal/commands/flags.ts';
 import { GLOBAL_FLAGS } from '../../terminal/commands/global-flags.ts';
-import { definitions, paragraph } from '../../terminal/process/help-layout.ts';
+import { definitions, examplesText, paragraph } from '../../terminal/process/help-layout.ts';
 import { goDuration } from './writers/go-formats.ts';
 
 const NAME_COLUMNS = 38;
 const PLACEHOLDER_LENGTH_MAX = 22;
-
-export const GLOBAL_FLAGS_TITLE =
-  'Options of every client command, also as environment variables (ETCDCTL_ENDPOINTS for --endpoints):';
 
 export function commandHelp(name: string, summary: string, command: ClientCommand): string {
   const own = Object.keys(command.flags).length === 0 ? '' : `Options:\n${flagLines(command.flags)}\n\n`;
@@ -19,29 +16,28 @@ export function commandHelp(name: string, summary: string, command: ClientComman
 
 ${summary.charAt(0).toUpperCase()}${summary.slice(1)}.
 ${description}
-${own}${GLOBAL_FLAGS_TITLE}
-${globalFlagLines()}
-
-Examples:
-${command.examples.map((example) => `  ${example}`).join('\n')}
+${own}'synod options' lists the shared options, such as --endpoints, --user, --command-timeout and -w.
+${examplesText(...command.examples)}
 `;
 }
 
 /** The help of `synod lease`, which does nothing without a second word. */
-export function groupHelp(
-  group: string,
-  commands: Readonly<Record<string, { readonly summary: string }>>,
-): string {
+export async function groupHelp(group: string, commands: ListedCommands): Promise<string> {
   const members = Object.entries(commands).filter(([name]) => name.startsWith(`${group} `));
   const lines = definitions(
     members.map(([name, { summary }]) => [`  synod ${name}`, summary]),
     32,
   );
-  return `Usage: synod ${group} COMMAND\n\n${lines}\n\nExamples:\n  synod ${members[0]![0]} --help\n`;
+  const [name, first] = members[0]!;
+  const examples = examplesText((await first.load()).examples[0]!, `synod ${name} --help`);
+  return `Usage: synod ${group} COMMAND\n\n${lines}\n${examples}\n`;
 }
 
-export function globalFlagLines(): string {
-  return flagLines(GLOBAL_FLAGS);
+export function globalFlagsHelp(): string {
+  return `Options of every client command, also as environment variables (ETCDCTL_ENDPOINTS for --endpoints):
+
+${flagLines(GLOBAL_FLAGS)}
+`;
 }
 
 function flagLines(flags: Flags): string {

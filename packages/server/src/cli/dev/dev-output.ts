@@ -1,8 +1,11 @@
 /** The output of `synod dev`: addresses, events, and the members' log lines with their names. */
 
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
 import { styleText } from 'node:util';
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import { type LineOutput, openLineOutput } from '../../base/log/line-output.ts';
+import { shellWord } from '../../terminal/process/help-layout.ts';
 import { type DevMemberSpec, votersIn } from './dev-options.ts';
 import type { LogLine } from './log-line.ts';
 
@@ -86,9 +89,11 @@ export class DevOutput {
         '',
         ...this.dashboardLines(),
         'Try it from another terminal:',
+        ...pathLines(),
         `  export ETCDCTL_ENDPOINTS=${endpoints.join(',')}`,
-        '  etcdctl put greeting hello',
-        '  etcdctl get greeting',
+        '  synod put greeting hello',
+        '  synod get greeting',
+        '  synod health',
         ...(endpoints.length < this.specs.length ? ['  synod observer list'] : []),
         ...this.otherCommands(dataDirectory),
         '',
@@ -97,6 +102,14 @@ export class DevOutput {
       ].join('\n'),
     );
   }
+}
+
+/** `npm start` and `npx` put `synod` on this process's PATH. Another terminal lacks that directory. */
+function pathLines(): string[] {
+  const directory = (process.env['PATH'] ?? '')
+    .split(delimiter)
+    .find((entry) => entry.endsWith('node_modules/.bin') && existsSync(join(entry, 'synod')));
+  return directory === undefined ? [] : [`  export PATH=${shellWord(directory)}:"$PATH"`];
 }
 
 function withoutScheme(url: string): string {

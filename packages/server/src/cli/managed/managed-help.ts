@@ -1,8 +1,10 @@
 /** The options of `synod init` and `synod join`, and their place in the help. main.ts runs both itself. */
+
 import type { Command } from 'commander';
 import { usualDirectory } from '../../base/flags/home-path.ts';
 import { CAPABILITIES } from '../../capabilities/list.ts';
 import { LIVE_SETTINGS } from '../../member/managed/cluster-settings.ts';
+import { examplesText } from '../../terminal/process/help-layout.ts';
 
 const PLACE_OPTIONS = {
   address: ['host', 'how other machines reach this one (default: its IP address)'],
@@ -35,12 +37,24 @@ const HELP_END = `
 The same command starts the member again, and \`synod service install\` lets systemd do that.
 Flags of \`synod start\` work too. See docs/operate/cluster.md.
 
-Exit codes: 0 stopped on request, 1 refused or could not go on, 2 invalid command line.
-`;
+Exit codes: 0 stopped on request, 1 refused or could not go on, 2 invalid command line.`;
+
+const EXAMPLES = {
+  init: examplesText(
+    'synod init',
+    'synod init --name m1 --address 10.0.0.1 --with NAME,NAME',
+    'synod init --restore /mnt/backups --cluster-key /mnt/safe/cluster.key',
+  ),
+  join: examplesText(
+    'synod join TOKEN',
+    'synod join TOKEN --name m3     # replaces m3, if that member is dead',
+  ),
+  service: examplesText('synod service install && systemctl daemon-reload && systemctl enable --now synod'),
+};
 
 export function addManagedCommands(program: Command): void {
   const commands = {
-    init: program.command('init').description('found a secure cluster, and run its first member'),
+    init: program.command('init').description('create a secure cluster, and run its first member'),
     join: program
       .command('join')
       .description('add this machine to a cluster of synod init, and run its member')
@@ -51,11 +65,13 @@ export function addManagedCommands(program: Command): void {
       commands[name].option(`--${option} <${value}>`, help);
     commands[name]
       .addHelpText('after', HELP_END)
+      .addHelpText('after', EXAMPLES[name])
       .action(() => program.error(`error: ${name} must be the first word`));
   }
   program
     .command('service')
     .description('let systemd run the member or the agent of this machine')
+    .addHelpText('afterAll', EXAMPLES.service)
     .command('install')
     .description('write a unit that repeats the last synod init, join or agent')
     .option('--data-dir <directory>', 'default: the usual one of a member, or else of an agent')

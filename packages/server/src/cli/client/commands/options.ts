@@ -9,8 +9,7 @@ export const options = clientCommand({
   flags: {},
   examples: ['synod options'],
   async run({ say }) {
-    const { GLOBAL_FLAGS_TITLE, globalFlagLines } = await import('../help.ts');
-    say(`${GLOBAL_FLAGS_TITLE}\n\n${globalFlagLines()}\n`);
+    say((await import('../help.ts')).globalFlagsHelp());
     return EXIT_OK;
   },
 });
