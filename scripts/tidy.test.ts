@@ -500,16 +500,47 @@ test('the lock file has the optional packages of all platforms', () => {
   expectNone(offences, 'add the entry (version, os, cpu, "optional": true) to package-lock.json');
 });
 
-test('links in the documents lead to existing files', () => {
+test('the release is 0.CLUSTER_VERSION.PATCH in all packages, the changelog and the manual', () => {
+  const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
+  const { version } = JSON.parse(textOf('package.json'));
+  assert.match(version, new RegExp(`^0\\.${SHIPPED_MODULES.version}\\.\\d+$`));
+  assert.equal(/^## (\S+)/m.exec(textOf('CHANGELOG.md'))?.[1], version);
+  const offences = globSync(['packages/*/package.json', 'README.md', 'docs/**/*.md', 'deploy/*/*.yaml'], {
+    cwd: root,
+  }).filter((path) =>
+    textOf(path)
+      .match(/(?<=^ {2}"version": "|synod(-client)?[-:])\d+\.\d+\.\d+/gm)
+      ?.some((named) => named !== version),
+  );
+  expectNone(offences, `name the release ${version}`);
+});
+
+/** The anchors that GitHub gives to the headings of a page. */
+function anchorsOf(page: string): string[] {
+  const headings =
+    readFileSync(page, 'utf8')
+      .replace(/^ *```.*?^ *```/gms, '')
+      .match(/(?<=^#+ ).*/gm) ?? [];
+  return headings.map((heading) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\p{L}\d _-]/gu, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+test('links in the documents, messages and alerts lead to existing files and headings', () => {
   const offences: string[] = [];
-  for (const path of [...globSync('*.md', { cwd: root }), ...globSync('docs/**/*.md', { cwd: root })]) {
-    const text = readFileSync(join(root, path), 'utf8');
-    for (const match of text.matchAll(/\]\(([^)#\s]+)(?:#[^)]*)?\)/g)) {
-      const target = match[1]!;
-      if (/^[a-z]+:/.test(target)) continue;
-      if (!existsSync(join(root, dirname(path), target))) offences.push(`${path} → ${target}`);
-    }
-  }
+  const follow = (path: string, file: string, anchor: string | undefined): void => {
+    if (!existsSync(file) || (anchor && file.endsWith('.md') && !anchorsOf(file).includes(anchor)))
+      offences.push(`${path} → ${relative(root, file)}#${anchor ?? ''}`);
+  };
+  for (const { path, text } of sourceFiles('{.,docs/**,examples/*}/*.md'))
+    for (const [, target, anchor] of text.matchAll(/\]\((?![a-z]+:|\))([^)#\s]*)(?:#([^)]*))?\)/g))
+      follow(path, join(root, dirname(path), target || basename(path)), anchor);
+  for (const { path, text } of [...shipped, ...sourceFiles('deploy/*/*')])
+    for (const [, page, anchor] of text.matchAll(/\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g))
+      follow(path, join(root, page!), anchor);
   expectNone(offences, 'correct the link');
 });
 

@@ -19,7 +19,7 @@ export const ALL_STORES = [...STORES, ...STORES_OF_VERSION_5];
 /** The founder's `admin.env` as it was at first, in the drill's directory. The load never gets another. */
 const FIRST_ADMIN_FILE = 'first-admin.env';
 
-const founding = () => new Section('cluster', 'Found a cluster');
+const founding = () => new Section('cluster', 'Create a cluster');
 const replacing = () => new Section('cluster', 'Replace a member');
 
 export const MANAGED_REPLACE: Drill = {

@@ -5,6 +5,7 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { launchChromium } from '../../harness/chromium.ts';
+import { installNpmClients } from '../../harness/npm-clients.ts';
 import { SHOWN_VIEWS, ShownCluster } from './shown-cluster.ts';
 
 const SIZES = { wide: { width: 1360, height: 940 }, narrow: { width: 390, height: 800 } };
@@ -12,6 +13,7 @@ const SETTLE_MS = 400;
 
 const [directory, seconds = '15'] = process.argv.slice(2);
 if (directory === undefined) throw new Error('Name a directory for the pictures.');
+installNpmClients('node-zookeeper-client');
 const browser = await launchChromium();
 const page = await browser.newPage();
 const shown = await ShownCluster.start();

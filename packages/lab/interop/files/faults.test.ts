@@ -30,7 +30,7 @@ const CONTENT = randomBytes(3 * MIB);
 const FILES_A_STEP = isOnce ? 8 : 32;
 const needsRoot = process.getuid?.() === 0 ? false : 'mounting a small file system needs root';
 
-/** Compares the time with what docs/use/files.md states for a member that lacks everything. */
+/** Compares the time with what docs/reference/file-store.md states for a member that lacks everything. */
 async function copiesReturn(t: TestContext, member: MemberProcess, after: string): Promise<void> {
   await until('its store is open', () => member.log().includes('the file store is open'));
   const startedMs = performance.now();

@@ -1,4 +1,4 @@
-/** Health checks, their sessions and blocking reads under faults, and their planted bugs (docs/use/consul-discovery.md). */
+/** Health checks, their sessions and blocking reads under faults, and their planted bugs (docs/internals/spec/checks.md). */
 import { testWorld } from '../world-tests.ts';
 
 testWorld({

@@ -1,4 +1,4 @@
-/** Whom a change concerns: the table of docs/use/zookeeper.md, kind by kind. */
+/** Whom a change concerns: the table of docs/reference/zookeeper-compatibility.md, kind by kind. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
