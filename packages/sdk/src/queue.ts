@@ -78,7 +78,7 @@ export class Queue<Payload> {
     this.name = name;
   }
 
-  /** Resolves with the id of the message once a majority of the members has it on disk. Concurrent sends share their syncs. */
+  /** Resolves with the id of the message once a majority of its group's hosts has it on disk. Concurrent sends share their syncs. */
   async send(data: Payload, options: SendOptions = {}): Promise<string> {
     checkOptions('send()', options, SEND_OPTIONS);
     checkWhole('priority', options.priority, 0, 9);

@@ -82,7 +82,7 @@ export class Topic<Payload> {
   }
 
   /**
-   * Resolves with the id of the message once a majority of the members has it on disk. Each queue that is subscribed
+   * Resolves with the id of the message once a majority of its group's hosts has it on disk. Each queue that is subscribed
    * now, and whose filter matches, gets it once under this id.
    */
   async publish(data: Payload, options: PublishOptions = {}): Promise<string> {

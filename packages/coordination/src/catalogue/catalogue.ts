@@ -1,6 +1,6 @@
 /**
  * The catalogue as part of the replicated state: which services run where, and how healthy they are. Members run the checks and report
- * what has changed (docs/use/consul.md). Only commands from the log change it.
+ * what has changed (docs/reference/consul-compatibility.md). Only commands from the log change it.
  */
 
 import { crc32c, latin1Encode, unreachable } from '@synod/consensus';

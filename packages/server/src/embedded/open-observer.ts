@@ -63,7 +63,7 @@ const SIGN_IN_USE_MS = 5_000;
 type Running = Pick<RunningMember, 'connect' | 'ready' | 'failed' | 'stop'>;
 
 /**
- * Resolves when the observer has caught up with the cluster. It gets all data, and is trusted like a member.
+ * Resolves when the observer has caught up with the cluster. It gets all keys, and is trusted like a member.
  * @throws InvalidError if the options do not fit together, the token is refused, or no member answers
  */
 export async function openObserver(options: EmbeddedObserverOptions): Promise<EmbeddedMember> {

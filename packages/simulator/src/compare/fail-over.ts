@@ -36,7 +36,7 @@ export function measureFailOver(protocols: readonly ProtocolUnderTest[]): Measur
       }
   return {
     name: 'failover',
-    title: `From the loss of the leader to the next commit, in election timeouts (${RUNS} runs a row), and in milliseconds with etcd's defaults (a tick of 100 ms, an election timeout of 1,000 ms)`,
+    title: `Time from the loss of the leader to the next commit, in election timeouts. Each row has ${RUNS} runs. The columns in ms assume etcd's defaults: a 100 ms tick and a 1,000 ms election timeout`,
     columns: [
       'members',
       'the leader',

@@ -46,7 +46,7 @@ export function measureLatency(protocols: readonly ProtocolUnderTest[]): Measure
       ]);
   return {
     name: 'latency',
-    title: 'From the question to the answer, in one-way delays, three members, median',
+    title: 'Median time from request to response with three members, in one-way network delays',
     columns: ['operation', 'asked of a', ...protocols.map(({ name }) => name)],
     rows,
   };

@@ -29,7 +29,7 @@ export function measureMembership(protocols: readonly ProtocolUnderTest[]): Meas
   ]);
   return {
     name: 'membership',
-    title: `Members replaced by new, empty ones after ${whole(ENTRIES)} entries, with a one-way delay of ${DELAY_MS} ms and a put every millisecond: milliseconds until it is done, entries of the log that it takes, and the longest time without a commit`,
+    title: `Time and log entries needed to replace members with empty members, and the longest gap between commits. The log starts with ${whole(ENTRIES)} entries, and a put arrives every millisecond. The one-way delay is ${DELAY_MS} ms`,
     columns: ['replaced', ...protocols.flatMap(({ name }) => [`${name}: ms`, 'entries', 'longest gap, ms'])],
     rows,
   };

@@ -19,7 +19,7 @@ export function measureNetworks(protocols: readonly ProtocolUnderTest[]): Measur
   );
   return {
     name: 'networks',
-    title: `Three members get five small puts a second for a minute, once settled (the worst of ${SEEDS.length} runs; times in a network's name are round trips)`,
+    title: `A settled three-member cluster gets five small puts per second for a minute. Each row is the worst of ${SEEDS.length} runs. Network delays are round-trip times`,
     columns: [
       'network',
       'protocol',

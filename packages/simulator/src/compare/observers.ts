@@ -17,7 +17,7 @@ export function measureObservers(protocols: readonly ProtocolUnderTest[]): Measu
   return {
     name: 'observers',
     title:
-      'Messages that the leader of three members sends and receives, and milliseconds after a fault of a follower that feeds observers',
+      'Messages that the leader of three members sends and receives. The last three columns show how many milliseconds observers take to react when the follower that feeds them fails or is cut off',
     columns: [
       'protocol',
       'observers',

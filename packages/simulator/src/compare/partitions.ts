@@ -144,7 +144,7 @@ export function measurePartitions(protocols: readonly ProtocolUnderTest[]): Meas
   ]);
   return {
     name: 'partitions',
-    title: `From the cut to the next commit, in election timeouts (${SEEDS} runs a row; never: not within ${ELECTION_TIMEOUTS_MAX})`,
+    title: `Time from the partition to the next commit, in election timeouts. Each row has ${SEEDS} runs. "Never" would mean no commit within ${ELECTION_TIMEOUTS_MAX} timeouts`,
     columns: ['partition', ...protocols.flatMap(({ name }) => [`${name}: median`, 'slowest'])],
     rows,
   };

@@ -39,7 +39,7 @@ export function measureRecovery(protocols: readonly ProtocolUnderTest[]): Measur
       ]);
   return {
     name: 'recovery',
-    title: `A replica that lacks so many entries of a put of 256 bytes: until it has them or leads, with a one-way delay of ${DELAY_MS} ms and no limit of bandwidth; bytes of all members, an entry`,
+    title: `Time until a lagging replica has caught up or leads, and bytes that all members send per missing entry. Each entry is a 256-byte put. The one-way delay is ${DELAY_MS} ms, and bandwidth is unlimited`,
     columns: ['the replica', 'lacks', ...protocols.flatMap(({ name }) => [`${name}: ms`, 'bytes an entry'])],
     rows,
   };

@@ -27,8 +27,7 @@ export function measureCommits(protocols: readonly ProtocolUnderTest[]): Measure
     }
   return {
     name: 'commits',
-    title:
-      'Messages and bytes a commit of a put of 256 bytes at the leader, without what an idle cluster sends',
+    title: 'Messages and bytes per 256-byte put sent to the leader. Idle traffic is subtracted',
     columns: ['members', 'puts a batch', ...protocols.flatMap(({ name }) => [`${name}: messages`, 'bytes'])],
     rows,
   };
@@ -44,7 +43,7 @@ export function measureIdle(protocols: readonly ProtocolUnderTest[]): Measuremen
   ]);
   return {
     name: 'idle',
-    title: 'Messages and bytes of a whole idle cluster in one election timeout',
+    title: 'Messages and bytes that an idle cluster sends per election timeout',
     columns: ['members', ...protocols.flatMap(({ name }) => [`${name}: messages`, 'bytes'])],
     rows,
   };

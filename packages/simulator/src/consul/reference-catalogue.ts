@@ -1,4 +1,4 @@
-/** What the log means for services and checks, written from the rules (docs/use/consul-discovery.md), with the promises about time. */
+/** What the log means for services and checks, written from the rules (docs/internals/spec/checks.md), with the promises about time. */
 import type {
   BatchCommand,
   CatalogueCheck,

@@ -1,4 +1,4 @@
-/** Consul's catalogue: health checks, the sessions and locks that depend on them, and blocking reads (docs/use/consul-discovery.md). */
+/** Consul's catalogue: health checks, the sessions and locks that depend on them, and blocking reads (docs/internals/spec/checks.md). */
 
 import { catalogueModule, type StateModule } from '@synod/coordination';
 import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
