@@ -96,7 +96,7 @@ export async function agentWorld(ending: Ending) {
       for (const agent of started) agent.stop();
       rmSync(directory.path, { recursive: true });
     });
-    async function start(address = '192.0.2.7') {
+    async function start(address = '192.0.2.7', dns = 0) {
       const lines: string[] = [];
       const note = (line: string): void => void lines.push(line);
       const agent = new HostAgent({
@@ -104,7 +104,7 @@ export async function agentWorld(ending: Ending) {
         directory,
         address,
         listenHost: '127.0.0.1',
-        ports: { http: 0, dns: 0, etcd: 0, postgres: 'off', sqs: 'off', s3: 'off', webdav: 'off' },
+        ports: { http: 0, dns, etcd: 0, postgres: 'off', sqs: 'off', s3: 'off', webdav: 'off' },
         hosts: [],
         dns: answerSettings({ of: (origin) => ({ origin, text: DNS_FLAGS[origin].default }) }),
         rules: new TargetRules(['127.0.0.1']),

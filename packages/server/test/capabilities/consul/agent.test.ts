@@ -214,6 +214,18 @@ test('N8: a node that returns after a failure needs new results of its checks', 
   assert.equal(await checksOn('k'), 'dead critical, live passing, serfHealth passing, service:told passing');
 });
 
+test('a starting agent does not answer from its saved names while the cluster answers', LIMIT, async (t) => {
+  const { agent, start, resolve } = await newHost(t, 'l', '', 20_000);
+  await asRoot('PUT /v1/catalog/register', { Node: 'gone', Address: '192.0.2.9' });
+  await becomes(() => resolve('gone.node.consul'), '192.0.2.9');
+  agent.stop();
+  await asRoot('PUT /v1/catalog/deregister', { Node: 'gone' });
+  const starting = start(undefined, agent.ports.dns);
+  for (let answer = ''; answer !== 'ENOTFOUND'; answer = await resolve('gone.node.consul'))
+    assert.notEqual(answer, '192.0.2.9');
+  await starting;
+});
+
 test('overridden tags stay, and a service that was critical for too long stays away', LIMIT, async (t) => {
   const { api, resolve } = await newHost(
     t,

@@ -92,14 +92,11 @@ export class HostAgent {
 
   /** Also succeeds while the cluster is away. @throws ConfigFailure */
   async start(): Promise<void> {
-    const { directory, heartbeatMs } = this.settings;
-    this.warnOnFailure(() => {
-      const saved = directory.read('names');
-      if (saved !== undefined) this.names.take(saved);
-    });
+    const { heartbeatMs } = this.settings;
     const serving = Promise.withResolvers<void>();
     // The ports come first, so that a second agent with the same flags fails before it changes anything.
     await this.listen(serving.promise);
+    const impatience = setTimeout(() => this.fallBackOnSavedNames(), heartbeatMs / 2).unref();
     await this.takeFiles();
     await this.heartbeat();
     this.heartbeats = this.repeat(
@@ -108,6 +105,8 @@ export class HostAgent {
     );
     await this.keeper.sync();
     await this.followNames(true);
+    clearTimeout(impatience);
+    this.fallBackOnSavedNames();
     const { least, eachNode, most } = NAMES_PAUSE_MS;
     void this.repeat(
       () => Math.min(least + eachNode * this.names.nodeCount, most),
@@ -250,6 +249,15 @@ export class HostAgent {
     this.saveNames();
     const authorities = await this.link.currentAuthorities().catch(() => '');
     if (authorities.includes('-----END CERTIFICATE-----')) this.remember({ authorities });
+  }
+
+  /** The saved names may offer a service that died with this host, so DNS uses them only if the cluster does not answer. */
+  private fallBackOnSavedNames(): void {
+    if (this.names.position !== undefined) return;
+    this.warnOnFailure(() => {
+      const saved = this.settings.directory.read('names');
+      if (saved !== undefined) this.names.take(saved);
+    });
   }
 
   private saveNames(): void {
