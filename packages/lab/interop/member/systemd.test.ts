@@ -9,6 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { MemberProcess } from '../../harness/member-process.ts';
+import { SYNOD } from '../../harness/paths.ts';
 import { target } from '../../harness/target.ts';
 
 const PYTHON = '/usr/bin/python3';
@@ -78,4 +79,18 @@ test('a terminal gets JSON if --log-format asks for it, and text otherwise', () 
     spawnSync(PYTHON, [...onTerminal, ...flags], { encoding: 'utf8' }).stdout;
   assert.match(logWith('--log-format=json'), /^\{"level":"\w+","ts":/m);
   if (target.name !== 'etcd') assert.match(logWith(), /ERROR.*could not start/);
+});
+
+test('a member that stops leaves the mode of its terminal alone', {
+  skip: target.name === 'etcd',
+}, async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-terminal-'));
+  context.after(() => rmSync(directory, { recursive: true, force: true }));
+  const ports =
+    '--listen-peer-urls=http://127.0.0.1:0 --listen-client-urls=http://127.0.0.1:0 --advertise-client-urls=http://localhost:1';
+  // A shell's line editor has echo off while a job in the background starts.
+  const session = `stty -echo; "$@" start ${ports} 2>log & until grep -qs ready log; do sleep 0.1; done; stty echo; kill $!; wait; stty -a`;
+  const inTerminal = ['-c', 'import pty, sys; pty.spawn(sys.argv[1:])', 'sh', '-c', session, 'sh', ...SYNOD];
+  const { stdout } = spawnSync(PYTHON, inTerminal, { cwd: directory, encoding: 'utf8', timeout: 60_000 });
+  assert.match(stdout, /\secho\s/);
 });

@@ -3,7 +3,7 @@
 import { EXIT_FAILED, EXIT_OK } from '../../terminal/process/exit-codes.ts';
 import { tellSystemd } from '../../terminal/process/notify-parent.ts';
 import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
-import { stopAsked } from '../../terminal/process/stop-asked.ts';
+import { exitServer, stopAsked } from '../../terminal/process/stop-asked.ts';
 import { accessKeyFlags } from './dev-access-keys.ts';
 import { withDashboard } from './dev-dashboard.ts';
 import { DevMember, type MemberEnd, RestartDelays } from './dev-member.ts';
@@ -19,7 +19,7 @@ export async function dev(options: DevOptions): Promise<void> {
   const obstacle = await devObstacle(specs, options);
   if (obstacle !== undefined) {
     sayOnStderr(`synod dev: ${obstacle.message}`);
-    process.exit(obstacle.exitCode);
+    exitServer(obstacle.exitCode);
   }
   if (options.dashboard) specs = await Promise.all(specs.map((spec) => withDashboard(spec, sayOnStderr)));
   const cluster = new DevCluster(options, specs, await prepareCapabilities(options, specs));
@@ -28,7 +28,7 @@ export async function dev(options: DevOptions): Promise<void> {
     onFirst: () => cluster.output.say('Stopping …'),
     onSecond: () => {
       cluster.kill();
-      process.exit(EXIT_FAILED);
+      exitServer(EXIT_FAILED);
     },
   });
   await cluster.end(EXIT_OK);
@@ -49,7 +49,7 @@ async function prepareCapabilities(options: DevOptions, specs: readonly DevMembe
     return flags;
   } catch (error) {
     sayOnStderr(`synod dev: ${(error as Error).message}`);
-    process.exit(EXIT_FAILED);
+    exitServer(EXIT_FAILED);
   }
 }
 
@@ -86,7 +86,7 @@ class DevCluster {
     tellSystemd('STOPPING=1', sayOnStderr);
     await Promise.all([...this.members.values()].map((member) => member.stop()));
     if (exitCode === EXIT_OK) this.output.say('Stopped.');
-    process.exit(exitCode);
+    exitServer(exitCode);
   }
 
   kill(): void {

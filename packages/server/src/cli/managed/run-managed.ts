@@ -29,6 +29,7 @@ import { EXIT_FAILED, EXIT_USAGE } from '../../terminal/process/exit-codes.ts';
 import { shellWord } from '../../terminal/process/help-layout.ts';
 import { noteStart, refuseRootInOthers } from '../../terminal/process/last-start.ts';
 import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
+import { exitServer } from '../../terminal/process/stop-asked.ts';
 import { processSources, runMember } from '../member/run-member.ts';
 import { correctSettings, foundCluster, joinCluster, settingsOf } from './first-start.ts';
 import type { ManagedCommand } from './managed-help.ts';
@@ -51,7 +52,7 @@ export async function runManaged(command: ManagedCommand, givenArguments: readon
     if (![ConfigFailure, JoinRefusal, StartFailure, BackupProblem].some((kind) => error instanceof kind))
       throw error;
     sayOnStderr(`synod ${command}: ${error.message}`);
-    process.exit(error instanceof ConfigFailure ? EXIT_USAGE : EXIT_FAILED);
+    exitServer(error instanceof ConfigFailure ? EXIT_USAGE : EXIT_FAILED);
   });
   await runMember(config, warnings, async (log, tuning) => {
     const { ManagedMember } = await import('../../member/managed/managed-member.ts');
@@ -192,7 +193,7 @@ async function nextSteps(
       () => 'TOKEN     # from: synod token create',
     );
     const where = isLoopbackHost(address)
-      ? 'twice on this machine, each with its own --base-port, --namespace-port-offset and --data-dir'
+      ? 'twice on this machine, each with its own --data-dir, and its own --address or else --base-port and --namespace-port-offset'
       : 'on two more machines';
     steps.push(`Run this ${where}. The token is secret, and lasts a day:\n\n  synod join ${token}`);
   }

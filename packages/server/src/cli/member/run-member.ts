@@ -15,7 +15,7 @@ import { ConfigurationFault, StartFailure } from '../../member/start-failure.ts'
 import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../../terminal/process/exit-codes.ts';
 import { READY_MESSAGE, REMOVED_MESSAGE, tellSystemd } from '../../terminal/process/notify-parent.ts';
 import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
-import { stopAsked } from '../../terminal/process/stop-asked.ts';
+import { exitServer, stopAsked } from '../../terminal/process/stop-asked.ts';
 
 type StartedMember = Pick<RunningMember, 'ready' | 'failed' | 'removed' | 'stop'>;
 
@@ -51,7 +51,7 @@ export async function runMember(
   // A bug. Log it and end the process; do not try to continue.
   process.on('uncaughtException', (error) => {
     log.error(`ended by a fault of its own: ${error.message}`, { stack: error.stack });
-    process.exit(EXIT_FAILED);
+    exitServer(EXIT_FAILED);
   });
   // Node's own handler writes to stderr synchronously, which blocks if the reader is slow.
   process.removeAllListeners('warning');
@@ -78,7 +78,7 @@ export async function runMember(
     if (!(error instanceof StartFailure)) throw error;
     if (stopping.signal.aborted) {
       log.info(`stopped: ${error.message}`);
-      process.exit(EXIT_OK);
+      exitServer(EXIT_OK);
     }
     const code = error instanceof ConfigurationFault ? EXIT_USAGE : EXIT_FAILED;
     end(log, `could not start: ${error.message}`, code);
@@ -100,7 +100,7 @@ export async function runMember(
   tellSystemd('STOPPING=1', log.warn);
   setTimeout(() => giveUpStopping(log), STOP_MS_MAX);
   await member.stop();
-  process.exit(EXIT_OK);
+  exitServer(EXIT_OK);
 }
 
 /** `process.exit` would wait for the thread that hangs. */
@@ -116,12 +116,12 @@ function openLogOrEnd(config: MemberConfig): Log {
     return openLog(config.log);
   } catch (error) {
     sayOnStderr(`synod: cannot open the log (--log-outputs): ${(error as Error).message}`);
-    process.exit(EXIT_USAGE);
+    exitServer(EXIT_USAGE);
   }
 }
 
 /** Logs the last line and exits. The level is `error`, since the cluster goes on without this member. */
 function end(log: Log, message: string, code: number = EXIT_FAILED): never {
   log.error(message);
-  process.exit(code);
+  exitServer(code);
 }

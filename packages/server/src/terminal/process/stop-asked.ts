@@ -1,4 +1,5 @@
-/** Waits until a process is asked to stop: by a signal, or because its parent process is gone. */
+/** Waits until a process is asked to stop: by a signal, or because its parent process is gone. Then ends it. */
+import { closeSync } from 'node:fs';
 
 /** Ctrl-C can arrive twice, from the terminal and from npm. Requests this close together count as one. */
 const SAME_REQUEST_MS = 500;
@@ -28,6 +29,19 @@ export function stopAsked({ onFirst, onSecond }: StopReactions): Promise<void> {
     process.on('disconnect', () => ask('the process that started this one is gone'));
     whenNpmIsGone(() => ask('the npm that started this process is gone'));
   });
+}
+
+/**
+ * On exit, Node restores the terminal mode that it found at its start. A server in the background found the mode of the shell's line
+ * editor, and would leave the terminal without echo. Node skips a descriptor that is closed.
+ */
+export function exitServer(code: number): never {
+  const { isatty } = process.getBuiltinModule('node:tty');
+  // This listener comes after those that flush the log.
+  process.once('exit', () => {
+    for (const descriptor of [0, 1, 2].filter(isatty)) closeSync(descriptor);
+  });
+  process.exit(code);
 }
 
 /**

@@ -1,6 +1,8 @@
 /** The options and help of `synod agent`. */
+
 import { type Command, InvalidArgumentError } from 'commander';
 import { pathWithHome, usualDirectory } from '../../../base/flags/home-path.ts';
+import { exitServer } from '../../../terminal/process/stop-asked.ts';
 import { DNS_FLAGS } from '../dns/dns-flags.ts';
 import type { AgentCommandOptions } from './run-agent.ts';
 
@@ -63,7 +65,7 @@ export function addAgent(program: Command): void {
       restartWith({ flags: ['--max-semi-space-size=1'], environment: {} });
       const { runAgent } = await import('./run-agent.ts');
       // Signal handlers and the connections of clients would keep the process alive.
-      process.exit(await runAgent(token, options));
+      exitServer(await runAgent(token, options));
     });
   for (const [name, { kind, help, default: given }] of Object.entries(DNS_FLAGS))
     if (name.startsWith('dns-'))
