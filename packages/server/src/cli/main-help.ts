@@ -40,7 +40,7 @@ const TASKS: Readonly<Record<string, Rows>> = {
     ['move-leader, downgrade', 'choose the leader; downgrade an etcd cluster'],
   ],
   'Back up and repair': [
-    ['backup, snapshot', 'save and restore all data, or only the keys'],
+    ['backup, snapshot', 'save and restore all data, or only keys; see also init --restore'],
     ['recover, rebuild', 'continue after losing a majority; repair one member'],
     ['debug', 'write an archive for a bug report'],
   ],

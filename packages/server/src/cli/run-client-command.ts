@@ -143,7 +143,8 @@ async function run(
     const globals = flagValues(GLOBAL_FLAGS, everywhere);
     const write = await writerOf(globals);
     const graceMs = everywhere.has('command-timeout') ? undefined : command.graceMs;
-    client = new EtcdClient({ ...(await clientOptions(globals, terminal, dns)), graceMs });
+    const connection = command.isOffline ? flagValues(GLOBAL_FLAGS, new Map()) : globals;
+    client = new EtcdClient({ ...(await clientOptions(connection, terminal, dns)), graceMs });
     const context: CommandContext = {
       flags: flagValues(command.flags, given),
       globals,
@@ -161,6 +162,11 @@ async function run(
     return await command.run(context);
   } catch (error) {
     const code = await failed(error, name, command, terminal);
+    const { ETCDCTL_CACERT: caFile } = environment;
+    if (caFile && (error as Error).message.includes(caFile))
+      terminal.error(
+        'ETCDCTL_CACERT names this file. Source a current credentials file, or unset the variable.\n',
+      );
     if (error instanceof CallFailure && error.kind === 'unreachable' && client?.options.user === undefined)
       remindOfAdminFile(terminal);
     return code;

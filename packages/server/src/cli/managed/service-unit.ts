@@ -1,6 +1,6 @@
 /** `synod service install`: writes the unit of systemd for a managed member or an agent. */
 
-import { existsSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { ConfigFailure, refuse } from '../../base/flags/config-problem.ts';
 import { pathWithHome, usualDirectory } from '../../base/flags/home-path.ts';
@@ -30,6 +30,7 @@ export function installService({ dataDir, unitDir, print }: ServiceOptions): num
       const path = join(unitDir, `${name}.service`);
       if (existsSync(path) && !readFileSync(path, 'utf8').startsWith(MARK))
         refuse(`${path} exists, and was not written by this command. Move it away, or use --print.`);
+      mkdirSync(unitDir, { recursive: true });
       writeFileSync(path, text, { mode: 0o644 });
       process.stdout.write(
         `Wrote ${path}. Stop the process that you started by hand, and run:\n\n  systemctl daemon-reload && systemctl enable --now ${name}\n`,

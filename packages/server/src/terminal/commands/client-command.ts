@@ -19,6 +19,8 @@ export interface ClientCommand<Given extends Flags = Flags> {
   readonly examples: readonly string[];
   /** How much longer a member that is connected may take, unless the user gives --command-timeout. */
   readonly graceMs?: number;
+  /** It calls no member, so it ignores the endpoints and credentials. They may name a cluster that is lost. */
+  readonly isOffline?: true;
   /** Resolves to the exit code. @throws CommandFailure, CallFailure */
   run(context: CommandContext<Given>): Promise<number>;
 }

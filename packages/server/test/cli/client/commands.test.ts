@@ -387,3 +387,13 @@ test('member and endpoint commands', async () => {
   assert.match(down.stderr, /^Failed to get the status of endpoint 127\.0\.0\.1:1 \(/);
   assert.match(down.stdout, /^127\.0\.0\.1:\d+, /);
 });
+
+test('a lost CA file stops only the commands that call a member, and they name its variable', async () => {
+  const environment = { ETCDCTL_CACERT: '/lost/authority.pem' };
+  assert.match((await run(['get', 'a'], { environment })).stderr, /ETCDCTL_CACERT names this file/);
+  for (const command of ['backup list', 'backup verify', 'snapshot status'])
+    assert.match(
+      (await run([...command.split(' '), '/lost/backup'], { environment })).stderr,
+      /lost\/backup/,
+    );
+});

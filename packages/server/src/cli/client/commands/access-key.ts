@@ -34,7 +34,8 @@ export const accessKeyList = clientCommand({
 
 export const accessKeyDelete = clientCommand({
   usage: '<id>',
-  description: '',
+  description:
+    'The database password in a credentials file stays valid. docs/use/connect.md says how to revoke it.',
   flags: {},
   examples: ['synod access-key delete SYND0123456789ABCDEF'],
   async run(context) {

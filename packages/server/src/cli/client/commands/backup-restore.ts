@@ -11,6 +11,7 @@ import { RESTORE_FLAGS, restoredMemberOf } from '../backup/restore-flags.ts';
 import { BACKUP_FLAG } from './backup.ts';
 
 export const backupRestore = clientCommand({
+  isOffline: true,
   usage: '<target> [options]',
   description: `Run it once for each member of the new cluster, with the same backup, --initial-cluster and --initial-cluster-token. Then
 start the members with the same flags, and with those of the capabilities that the old cluster had.`,

@@ -19,6 +19,7 @@ export const KEEP_FLAG = { keep: textFlag('which backups to keep, such as 7 or l
 export const BACKUP_FLAG = { backup: textFlag('the id of a backup, or its beginning; empty: the newest') };
 
 export const backupList = clientCommand({
+  isOffline: true,
   usage: '<target> [options]',
   description: '',
   flags: KEY_FLAG,
@@ -47,6 +48,7 @@ export const backupList = clientCommand({
 });
 
 export const backupVerify = clientCommand({
+  isOffline: true,
   usage: '<target> [options]',
   description: 'Reads everything that a restore would read, and names each file that is missing or damaged.',
   flags: { ...KEY_FLAG, ...BACKUP_FLAG, all: booleanFlag('check every backup in the target') },
@@ -75,6 +77,7 @@ export const backupVerify = clientCommand({
 });
 
 export const backupPrune = clientCommand({
+  isOffline: true,
   usage: '<target> [options]',
   description:
     'Removes backups, and frees the space that no other backup needs. --keep counts for each cluster alone.',

@@ -6,6 +6,7 @@ import { COMPLETION_SHELLS } from '../../../terminal/commands/command-line-descr
 import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 
 export const completion = clientCommand({
+  isOffline: true,
   usage: 'bash|zsh|fish',
   description: 'Prints a script that makes the shell complete commands and flags of synod.',
   flags: {},

@@ -4,6 +4,7 @@ import { clientCommand } from '../../../terminal/commands/client-command.ts';
 import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 
 export const options = clientCommand({
+  isOffline: true,
   usage: '',
   description: '',
   flags: {},

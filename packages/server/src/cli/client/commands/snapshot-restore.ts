@@ -13,6 +13,7 @@ import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { RESTORE_FLAGS, restoredMemberOf } from '../backup/restore-flags.ts';
 
 export const snapshotRestore = clientCommand({
+  isOffline: true,
   usage: '<file> [options]',
   description: `Run it once for each member of the new cluster, with the same file, --initial-cluster and --initial-cluster-token. Then
 start the members with the same flags. Use a new token, so that members of the old cluster cannot connect to the new one.`,

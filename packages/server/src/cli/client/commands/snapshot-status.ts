@@ -11,6 +11,7 @@ import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import type { Terminal } from '../../../terminal/process/terminal.ts';
 
 export const snapshotStatus = clientCommand({
+  isOffline: true,
   usage: '<file>',
   description: `Reads the whole file and checks its SHA-256 and its format. Prints the first bytes of the digest, the revision, the
 number of rows, the size, and the version of the format.`,
