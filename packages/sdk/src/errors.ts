@@ -99,15 +99,16 @@ export class OutcomeUnknownError extends SynodError {
 export class AccessDeniedError extends SynodError {
   override readonly name = 'AccessDeniedError';
   constructor(what: string, options?: ErrorOptions) {
-    super(
-      'ACCESS_DENIED',
-      what,
-      what.includes('user name is empty')
-        ? 'Authentication is on. Give connect() a `user`, or a certificate that names one.'
-        : 'Check the user given to connect(), and its roles (synod user get NAME).',
-      options,
-    );
+    super('ACCESS_DENIED', what, accessRemedy(what), options);
   }
+}
+
+function accessRemedy(what: string): string {
+  if (what.includes('user name is empty'))
+    return 'Authentication is on. Give connect() a `user`, or a certificate that names one.';
+  if (what.includes('authentication failed'))
+    return 'Check the name and password given to connect(). A credentials file may have been revoked (synod access-key list).';
+  return 'Check the user and the `prefix` given to connect(), and the roles of the user (synod user get NAME).';
 }
 
 /** The history that was asked for was compacted away. */

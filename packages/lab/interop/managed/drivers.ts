@@ -2,6 +2,7 @@
  * Tries what docs/use/connect.md promises: each driver with each way to load a credentials file. `drivers.test.ts` starts it.
  * Members and clients share a network that has only loopback.
  */
+import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
@@ -41,7 +42,7 @@ const NODE_SQL = node('pg', 'postgres');
 const NODE_OTHERS = node('postgres3', 's3', 'sqs', 'sns');
 const PYTHON_AND_GO = [
   ...[...PYTHON_SQL, ...GO_SQL].map(withUrl),
-  ...python('sqlalchemy_asyncpg', 's3', 'sqs'),
+  ...python('sqlalchemy_asyncpg', 's3', 'sqs', 'celery'),
   ...go('s3', 'sqs'),
 ];
 const ALL = [
@@ -122,6 +123,10 @@ await host.run('kill -9 $(cat data/synod.pid)');
 await host.shows(`. ./agent.env; psql -c "insert into shop values ('')"`, /INSERT/);
 await tryAll('without the first member', '. ./in-place.env', FAILING_OVER);
 await tryAll('the agent, without the first member', '. ./agent.env', ALL);
+
+await host.run(`. m2/admin.env; ${manual('Replace or revoke a file', '--password-generation')}`);
+await assert.rejects(host.run(`. ./agent.env; ${PSQL}`), /password authentication failed/);
+await tryAll('the next generation of the password', '. ./new.env', [PSQL]);
 // The namespaces end with this process, and so does everything in them.
 process.exit();
 

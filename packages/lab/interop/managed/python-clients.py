@@ -1,7 +1,7 @@
 """`python-clients.py CLIENT [VARIABLE]`: see clients.ts. The variable holds a database URL."""
 import asyncio
 import sys
-from os import environ
+from os import _exit, environ
 
 if "DOTENV" in environ:
     from dotenv import load_dotenv
@@ -76,6 +76,24 @@ async def sqlalchemy_asyncpg():
 
     async with create_async_engine("postgresql+asyncpg://").begin() as connection:
         return await connection.scalar(text(INSERT))
+
+
+def celery():
+    from pathlib import Path
+
+    page = (Path(__file__).parents[4] / "docs/use/connect.md").read_text()
+    manual = {}
+    exec(page.split("```python")[1].split("```")[0], manual)
+    app = manual["app"]
+    app.conf.update(task_default_queue=WORD, worker_redirect_stdouts=False)
+
+    @app.task
+    def finish(word):
+        print(word, flush=True)
+        _exit(0)
+
+    finish.delay(WORD)
+    app.worker_main(["--quiet", "worker", "--pool=solo"])
 
 
 def kazoo():

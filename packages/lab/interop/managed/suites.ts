@@ -58,6 +58,8 @@ function installDrivers(): void {
   if (!isOnPath('docker')) unpackDebianProgram(DRIVERS, { name: 'docker', from: 'docker.io' });
   installWithNpm(CACHE, { postgres: '4.4.0', postgres3: 'npm:postgres@3.4.7', dotenv: '18.0.10' });
   installWithPip(pythonPackages('drivers'), [
+    'celery[sqs]==5.7.0',
+    'kombu==5.7.0',
     'asyncpg==0.32.0',
     'psycopg[binary]==3.3.11',
     'psycopg2-binary==2.9.13',

@@ -66,3 +66,18 @@ test('with --via, the addresses are those of the agent or the load balancer', ()
     '2385',
   ]);
 });
+
+test('a file with Windows line endings says so', () => {
+  const { status, stderr } = spawnSync('sh', ['-c', textOf({}).replaceAll('\n', '\r\n')], {
+    encoding: 'utf8',
+  });
+  assert.match(`${status} ${stderr}`, /^[12] .*Unix line endings/s);
+});
+
+test('the database password changes only with its generation', () => {
+  const [usual, ...others] = [{}, { generation: 0 }, { generation: 1 }, { generation: 2 }].map(
+    (order) => parseEnv(textOf(order))['PGPASSWORD'],
+  );
+  assert.equal(others[0], usual);
+  assert.equal(new Set(others).size, 3);
+});

@@ -6,10 +6,17 @@ import { TOKEN_ROLES } from '@synod/coordination/setup/setup-module.ts';
 import { isDirectory, mayWriteIn, writeWhole } from '@synod/network/files/durable-files.ts';
 import { pathWithHome } from '../../base/flags/home-path.ts';
 import { TOKEN_TTL_MS } from '../../member/managed/limits.ts';
-import { clientCommand } from '../../terminal/commands/client-command.ts';
+import { ACCESS_KEY_CALLS } from '../../services/access-keys/declared-calls.ts';
+import { type CommandContext, clientCommand } from '../../terminal/commands/client-command.ts';
 import { badArguments, CommandFailure } from '../../terminal/commands/command-failure.ts';
-import { booleanFlag, durationFlag, textFlag } from '../../terminal/commands/flags.ts';
-import { columns, firstWord, report } from '../../terminal/commands/own-commands.ts';
+import { booleanFlag, durationFlag, numberFlag, textFlag } from '../../terminal/commands/flags.ts';
+import {
+  callService,
+  columns,
+  firstWord,
+  type OwnContext,
+  report,
+} from '../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 import { callCluster } from './cluster-call.ts';
 
@@ -100,6 +107,9 @@ export const userCredentials = clientCommand({
     via: textFlag(
       'connect through "agent", or through a load balancer whose host is in the setting certificate-hosts',
     ),
+    'password-generation': numberFlag(
+      'after a leak: 1, 2 and so on each give the user another database password',
+    ),
     certificate: durationFlag(
       'also write NAME.pem, with a client certificate that lasts this long, and its key',
       {
@@ -126,23 +136,39 @@ export const userCredentials = clientCommand({
       throw badArguments('--via takes "agent", or a host without a scheme and a port');
     if (format === 'plain') checkPlainValues(user, path);
     for (const newFile of files) checkNewFile(newFile);
-    const wanted = { user, path, certificateMs, format, via };
+    if (via !== '' && via !== 'agent') await warnOfUncertifiedHost(context, via.toLowerCase());
+    const generation = context.flags['password-generation'];
+    const wanted = { user, path, certificateMs, format, via, generation };
     const { keyId, text, authorities, certificate } = await callCluster(context, 'createCredentials', wanted);
-    const revoke = `synod access-key delete ${keyId}`;
-    if (authorities === undefined && (caFile !== undefined || via !== ''))
+    if (authorities === undefined && (caFile !== undefined || via !== '' || generation !== 0)) {
+      await callService(context, ACCESS_KEY_CALLS, 'delete', { id: keyId });
       throw new CommandFailure(
         EXIT_FAILED,
-        `--format plain, --ca-path and --via need members of release 0.8.0 or later. Upgrade them, and remove the unused key: ${revoke}`,
+        '--format plain, --ca-path, --via and --password-generation need release 0.8.0 or later. Upgrade all members first',
       );
+    }
     writeWhole(envFile, text);
     // The CA is public, and a container or a service often runs as another user.
     if (caFile !== undefined) writeFileSync(caFile, authorities!, { mode: 0o644 });
     if (certificateFile !== undefined) writeWhole(certificateFile, certificate!);
     return report(context, { keyId, files }, [
-      `Wrote ${files.join(' and ')}. To revoke the secret: ${revoke}`,
+      `Wrote ${files.join(' and ')}. To revoke the secret: synod access-key delete ${keyId}`,
     ]);
   },
 });
+
+async function warnOfUncertifiedHost(
+  context: OwnContext & Pick<CommandContext, 'terminal'>,
+  host: string,
+): Promise<void> {
+  const { settings } = await callCluster(context, 'show');
+  const hosts = settings['certificate-hosts']?.toLowerCase().match(/[^\s,]+/g) ?? [];
+  const certified = ['localhost', '127.0.0.1', ...hosts];
+  if (certified.includes(host) || certified.includes(host.replace(/^[^.]+/, '*'))) return;
+  context.terminal.error(
+    `Warning: clients will reject the members' certificates at ${host}. Run: synod config set certificate-hosts '${[...hosts, host]}'\n`,
+  );
+}
 
 /** Docker, systemd and dotenv share no way to quote a value. */
 function checkPlainValues(...values: string[]): void {

@@ -24,7 +24,7 @@ export interface ClientCredentials {
   /** Of a login key. The secret is also a password of the user. */
   readonly keyId: string;
   readonly secret: string;
-  /** For a capability with accounts of its own: the same in all files of this user. Root's is what `secretFile` has. */
+  /** For a capability with accounts of its own: the same in all files of this user and generation. Root's is what `secretFile` has. */
   readonly lastingSecret: string;
   readonly authorityFile: string;
   readonly settings: ClusterSettings;

@@ -59,6 +59,7 @@ export interface CredentialsWanted {
   readonly certificateMs: number;
   readonly format?: string;
   readonly via?: string;
+  readonly generation?: number;
 }
 
 /** Each rejects with OwnCallError or ConfigFailure. */
@@ -182,7 +183,7 @@ async function replaceSetup(
 
 async function createCredentials(
   call: ClusterCall,
-  { user, path: authorityFile, certificateMs, format, via }: CredentialsWanted,
+  { user, path: authorityFile, certificateMs, format, via, generation }: CredentialsWanted,
 ): Promise<{ keyId: string; text: string; authorities?: string; certificate: string | undefined }> {
   const {
     host: { service },
@@ -202,6 +203,7 @@ async function createCredentials(
     text: credentialsText({
       capabilities: call.capabilities,
       format: format === 'plain' ? 'plain' : 'shell',
+      generation: Number(generation),
       via: typeof via === 'string' ? via : undefined,
       user,
       keyId,

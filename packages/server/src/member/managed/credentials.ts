@@ -20,6 +20,8 @@ export interface CredentialsOrder
   readonly passphrases: readonly string[];
   /** `agent`, or the host of a load balancer. Default: clients connect to the members. */
   readonly via?: string | undefined;
+  /** Each number above 0 gives the user another lasting secret. */
+  readonly generation?: number;
 }
 
 /** Those of the voters and spares, with this member's first. */
@@ -34,7 +36,8 @@ export function credentialsText(order: CredentialsOrder): string {
   const { keyId, authorityFile, setup } = order;
   const capabilities = capabilitiesIn(order.capabilities, setup.settings);
   const variables = Object.entries(variablesOf(order, capabilities));
-  const title = `# Credentials for a Synod cluster. Keep them secret. To revoke them: synod access-key delete ${keyId}`;
+  const title = `# Credentials for a Synod cluster. Keep them secret. To revoke them: synod access-key delete ${keyId}
+# Revoking a database password takes further steps: see docs/use/connect.md.`;
   if (order.format === 'plain')
     return `${title}
 # For Docker, systemd and dotenv. A shell cannot source this format.
@@ -46,6 +49,7 @@ ${variables.map(([name, value]) => `export ${name}=${shellWord(value)}\n`).join(
 # Clients skip the text around a certificate, so a copy of this file can be its own CA file.
 SYNOD_AUTHORITY='
 ${setup.clients.trusted.join('')}'
+case $SYNOD_USER in *[[:cntrl:]]) echo 'Save this credentials file with Unix line endings.' >&2; return 1; esac # no CRLF
 [ -r "$SYNOD_CACERT" ] || if [ -n "\${BASH_SOURCE-}\${ZSH_VERSION-}" ]; then
   for synod_variable in ${paths.join(' ')}; do
     export "$synod_variable=$(realpath -- "\${BASH_SOURCE:-$0}")"
@@ -57,7 +61,7 @@ ${capabilities.map(({ managed }) => managed?.shellLines ?? '').join('')}`;
 }
 
 function variablesOf(order: CredentialsOrder, capabilities: readonly Capability[]): Record<string, string> {
-  const { user, secret, authorityFile, clientUrls, via } = order;
+  const { user, secret, authorityFile, clientUrls, via, generation } = order;
   const isViaAgent = via === 'agent';
   const addressesAt = (offset: number, agentPort?: number): string[] => {
     if (isViaAgent && agentPort !== undefined) return [`127.0.0.1:${agentPort}`];
@@ -74,7 +78,7 @@ function variablesOf(order: CredentialsOrder, capabilities: readonly Capability[
         return port === undefined ? clientAddresses : addressesAt(port.offset, agentPort);
       },
       settings: order.setup.settings,
-      lastingSecret: lastingSecret(order.passphrases, name, user),
+      lastingSecret: lastingSecret(order.passphrases, generation ? `${name} ${generation}` : name, user),
     }),
   );
   const own = {
