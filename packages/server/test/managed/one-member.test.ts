@@ -1,4 +1,5 @@
 /** Credentials, certificates, the unit and a restore, at a managed cluster of one. */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -10,6 +11,7 @@ import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { freePortsFrom } from '@synod/network/test/free-ports.ts';
 import { until } from '@synod/network/test/until.ts';
+import { run as runInProcess } from '../cli/client/recorded-terminal.ts';
 import { MAIN_FILE, run, SynodProcess } from '../cli/synod-process.ts';
 import { ManagedMachine, variablesIn } from './machines.ts';
 
@@ -133,6 +135,9 @@ async function credentials(machine: ManagedMachine): Promise<void> {
   await machine.synod('get shop/a', forDocker);
   assert.match(await machine.refusal('user credentials shop --format=plain --ca-path=/a#b'), /cannot hold/);
   assert.match(await machine.refusal('user credentials shop --via=https://balancer'), /without a scheme/);
+  const viaBalancer = ['user', 'credentials', 'shop', '--via=balancer', `--file=${machine.root}/lb.env`];
+  const { stderr } = await runInProcess(viaBalancer, { environment: machine.admin });
+  assert.match(stderr, /config set certificate-hosts '.*balancer'/);
   assert.match(await machine.synod('health'), /^Release \d+\.\d+\.\d+ runs on m1\.$/m);
 
   const moved = join(machine.root, "it's moved");
