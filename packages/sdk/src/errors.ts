@@ -107,7 +107,7 @@ function accessRemedy(what: string): string {
   if (what.includes('user name is empty'))
     return 'Authentication is on. Give connect() a `user`, or a certificate that names one.';
   if (what.includes('authentication failed'))
-    return 'Check the name and password given to connect(). A credentials file may have been revoked (synod access-key list).';
+    return 'Check the user and password given to connect(). A credentials file may have been revoked (synod access-key list).';
   return 'Check the user and the `prefix` given to connect(), and the roles of the user (synod user get NAME).';
 }
 
