@@ -1,4 +1,4 @@
-/** `npm run check`: checks types, lint, format and the rules in tidy.test.ts. Changes no files; `npm run fix` does. */
+/** `npm run check`: checks types, lint, format and the rules in tidy.test.ts and manual.test.ts. Changes no files; `npm run fix` does. */
 import { spawnSync } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -26,7 +26,7 @@ const STEPS: readonly (readonly [title: string, command: string, ...args: string
   ['types: scripts', bin('tsc'), '-p', 'scripts'],
   ['lint and format', bin('biome'), 'check', '--error-on-warnings', '.'],
   ['reference', process.execPath, 'scripts/reference.ts', '--check'],
-  ['tidy', process.execPath, '--test', '--test-reporter=dot', 'scripts/tidy.test.ts'],
+  ['tidy', process.execPath, '--test', '--test-reporter=dot', 'scripts/{tidy,manual}.test.ts'],
 ];
 
 let failed = 0;

@@ -43,7 +43,10 @@ const STARTS_MEMBERS = /\/(start-member|open-member|replicate|synod-process)\.ts
 
 /** The files that need only Node, relative to the root. */
 export function testFiles(): string[] {
-  const patterns = ['scripts/{tidy,test-runner,install,stages/*}.test.ts', 'packages/*/test/**/*.test.ts'];
+  const patterns = [
+    'scripts/{tidy,manual,test-runner,install,stages/*}.test.ts',
+    'packages/*/test/**/*.test.ts',
+  ];
   return globSync(patterns, { cwd: ROOT }).sort();
 }
 

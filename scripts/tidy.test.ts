@@ -6,43 +6,10 @@ import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { SHIPPED_MODULES, TABLE } from '@synod/coordination';
 import { WORLDS } from '@synod/simulator';
 import { CAPABILITIES } from '../packages/server/src/capabilities/list.ts';
-
-const root = join(dirname(fileURLToPath(import.meta.url)), '..');
-
-interface SourceFile {
-  /** Relative to the root, with slashes. */
-  readonly path: string;
-  readonly text: string;
-  readonly lines: number;
-  /** The import specifiers as written. */
-  readonly imports: readonly string[];
-}
-
-function sourceFiles(pattern: string): SourceFile[] {
-  return globSync(pattern, { cwd: root, exclude: (name) => name === 'node_modules' || name === 'dist' })
-    .sort()
-    .map((path) => {
-      const text = readFileSync(join(root, path), 'utf8');
-      const imports = [...text.matchAll(/(?:from|import)\s*\(?\s*'([^']+)'/g)].map((match) => match[1]!);
-      return { path, text, lines: text.split('\n').length - 1, imports };
-    });
-}
-
-const shipped = sourceFiles('packages/*/src/**/*.{ts,tsx}');
-const everything = [
-  ...shipped,
-  ...sourceFiles('packages/*/{test,harness,bench,fuzz,interop,nemesis,drill,crash-images,site}/**/*.ts'),
-  ...sourceFiles('scripts/**/*.ts'),
-];
-
-/** Fails with one line per offence, followed by the remedy for all of them. */
-function expectNone(offences: readonly string[], instead: string): void {
-  assert.equal(offences.length, 0, `${offences.join('\n')}\n→ ${instead}`);
-}
+import { everything, expectNone, root, shipped } from './source-files.ts';
 
 /** Package → packages that it may import. The package.json files must list the same ones. */
 const ARROWS: Readonly<Record<string, readonly string[]>> = {
@@ -498,92 +465,6 @@ test('the lock file has the optional packages of all platforms', () => {
     }
   }
   expectNone(offences, 'add the entry (version, os, cpu, "optional": true) to package-lock.json');
-});
-
-test('the release is 0.CLUSTER_VERSION.PATCH in all packages, the changelog and the manual', () => {
-  const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
-  const { version } = JSON.parse(textOf('package.json'));
-  assert.match(version, new RegExp(`^0\\.${SHIPPED_MODULES.version}\\.\\d+$`));
-  assert.equal(/^## (\S+)/m.exec(textOf('CHANGELOG.md'))?.[1], version);
-  const offences = globSync(['packages/*/package.json', 'README.md', 'docs/**/*.md', 'deploy/*/*.yaml'], {
-    cwd: root,
-  }).filter((path) =>
-    textOf(path)
-      .match(/(?<=^ {2}"version": "|synod(-client)?[-:])\d+\.\d+\.\d+/gm)
-      ?.some((named) => named !== version),
-  );
-  expectNone(offences, `name the release ${version}`);
-});
-
-/** The anchors that GitHub gives to the headings of a page. */
-function anchorsOf(page: string): string[] {
-  const headings =
-    readFileSync(page, 'utf8')
-      .replace(/^ *```.*?^ *```/gms, '')
-      .match(/(?<=^#+ ).*/gm) ?? [];
-  return headings.map((heading) =>
-    heading
-      .toLowerCase()
-      .replace(/[^\p{L}\d _-]/gu, '')
-      .replaceAll(' ', '-'),
-  );
-}
-
-test('links in the documents, messages and alerts lead to existing files and headings', () => {
-  const offences: string[] = [];
-  const follow = (path: string, file: string, anchor: string | undefined): void => {
-    if (!existsSync(file) || (anchor && file.endsWith('.md') && !anchorsOf(file).includes(anchor)))
-      offences.push(`${path} → ${relative(root, file)}#${anchor ?? ''}`);
-  };
-  for (const { path, text } of sourceFiles('{.,docs/**,examples/*}/*.md'))
-    for (const [, target, anchor] of text.matchAll(/\]\((?![a-z]+:|\))([^)#\s]*)(?:#([^)]*))?\)/g))
-      follow(path, join(root, dirname(path), target || basename(path)), anchor);
-  for (const { path, text } of [...shipped, ...sourceFiles('deploy/*/*')])
-    for (const [, page, anchor] of text.matchAll(/\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g))
-      follow(path, join(root, page!), anchor);
-  expectNone(offences, 'correct the link');
-});
-
-test('a page that has the reader run `synod` says how to get the command', () => {
-  const offences = globSync('docs/**/*.md', { cwd: root }).filter((path) => {
-    const text = readFileSync(join(root, path), 'utf8');
-    const blocks = text.match(/^```(sh|bash)\n.*?^```/gms) ?? [];
-    const runs = blocks.some((block) => /^(?!#)(.*[(|] *)?synod [a-z-]/m.test(block));
-    return runs && !/command-line\.md#get-synod|^## Get `synod`/m.test(text);
-  });
-  expectNone(offences, 'link to command-line.md#get-synod');
-});
-
-test('files named in the documents exist', () => {
-  const known = [
-    ...everything.map(({ path }) => path),
-    ...globSync('packages/consensus/test/**/*.txt', { cwd: root }),
-  ].map((path) => `/${path}`);
-  const offences: string[] = [];
-  for (const path of [...globSync('*.md', { cwd: root }), ...globSync('docs/**/*.md', { cwd: root })])
-    for (const [, name] of readFileSync(join(root, path), 'utf8').matchAll(/`([\w./-]+\.(?:tsx?|txt))`/g))
-      if (!known.some((file) => file.endsWith(`/${name}`))) offences.push(`${path}: ${name}`);
-  expectNone(offences, 'use the new name of the file, or describe it without a name');
-});
-
-/** File with a core's messages → page whose table describes them. */
-const MESSAGE_PAGES: Readonly<Record<string, string>> = {
-  'packages/consensus/src/raft/messages.ts': 'docs/internals/raft.md',
-  'packages/consensus/src/paxos/messages.ts': 'docs/internals/paxos.md',
-};
-
-test('the message table of each protocol lists exactly its kinds of messages', () => {
-  for (const [source, page] of Object.entries(MESSAGE_PAGES)) {
-    const kinds = [...readFileSync(join(root, source), 'utf8').matchAll(/^ {2}readonly kind: '(\w+)';/gm)];
-    const section = /^## Messages$([\s\S]*?)^## /m.exec(readFileSync(join(root, page), 'utf8'))?.[1] ?? '';
-    const rows = [...section.matchAll(/^\| `(\w+)` \|/gm)];
-    assert.ok(kinds.length > 0, `${source} has messages`);
-    assert.deepEqual(
-      rows.map((row) => row[1]!).sort(),
-      kinds.map((kind) => kind[1]!).sort(),
-      `${page}: one row per message of ${source}`,
-    );
-  }
 });
 
 test('the source has no markers of unfinished work, suppressed checks or merge conflicts', () => {
