@@ -163,7 +163,8 @@ async function run(
   } catch (error) {
     const code = await failed(error, name, command, terminal);
     const { ETCDCTL_CACERT: caFile } = environment;
-    if (caFile && (error as Error).message.includes(caFile))
+    const { message } = error as Error;
+    if (caFile && message.startsWith('--cacert') && message.includes(caFile))
       terminal.error(
         'ETCDCTL_CACERT names this file. Source a current credentials file, or unset the variable.\n',
       );

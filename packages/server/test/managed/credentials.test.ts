@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { parseEnv } from 'node:util';
+import { DEFAULT_PORTS } from '../../src/capabilities/consul/agent/host-agent.ts';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import { type CredentialsOrder, credentialsText } from '../../src/member/managed/credentials.ts';
 
@@ -65,6 +66,14 @@ test('with --via, the addresses are those of the agent or the load balancer', ()
     'https://lb:2382',
     '2385',
   ]);
+});
+
+test('a file for the agent names exactly the ports that an agent serves', () => {
+  const { dns: _, ...served } = DEFAULT_PORTS;
+  const named = textOf({ via: 'agent' })
+    .match(/(?<=127\.0\.0\.1:)\d+/g)!
+    .map(Number);
+  assert.deepEqual(new Set(named), new Set(Object.values(served)));
 });
 
 test('a file with Windows line endings says so', () => {

@@ -1,10 +1,10 @@
 /** `synod token` and `synod user credentials`: what lets a machine or an application into a managed cluster. */
 import { lstatSync, writeFileSync } from 'node:fs';
-import { isIP } from 'node:net';
 import { dirname, resolve } from 'node:path';
 import { TOKEN_ROLES } from '@synod/coordination/setup/setup-module.ts';
 import { isDirectory, mayWriteIn, writeWhole } from '@synod/network/files/durable-files.ts';
 import { pathWithHome } from '../../base/flags/home-path.ts';
+import { certificateSettings, isHost } from '../../member/managed/cluster-settings.ts';
 import { TOKEN_TTL_MS } from '../../member/managed/limits.ts';
 import { ACCESS_KEY_CALLS } from '../../services/access-keys/declared-calls.ts';
 import { type CommandContext, clientCommand } from '../../terminal/commands/client-command.ts';
@@ -98,10 +98,7 @@ export const userCredentials = clientCommand({
     file: textFlag('where to write the file (default NAME.env)'),
     format: textFlag(
       'shell to source the file; plain for Docker, systemd and dotenv, with the CA in NAME-ca.pem',
-      {
-        default: 'shell',
-        choices: ['shell', 'plain'],
-      },
+      { default: 'shell', choices: ['shell', 'plain'] },
     ),
     'ca-path': textFlag('the path at which the application will find its copy of NAME-ca.pem'),
     via: textFlag(
@@ -112,9 +109,7 @@ export const userCredentials = clientCommand({
     ),
     certificate: durationFlag(
       'also write NAME.pem, with a client certificate that lasts this long, and its key',
-      {
-        default: 0,
-      },
+      { default: 0 },
     ),
   },
   examples: [
@@ -132,7 +127,7 @@ export const userCredentials = clientCommand({
     const certificateFile = certificateMs > 0 ? `${stem}.pem` : undefined;
     const files = [envFile, caFile, certificateFile].filter((path) => path !== undefined);
     const path = pathWithHome(caPath) || (caFile ?? envFile);
-    if (isIP(via) === 0 && !/^[\w.-]*$/.test(via))
+    if (via !== '' && !isHost(via))
       throw badArguments('--via takes "agent", or a host without a scheme and a port');
     if (format === 'plain') checkPlainValues(user, path);
     for (const newFile of files) checkNewFile(newFile);
@@ -140,6 +135,7 @@ export const userCredentials = clientCommand({
     const generation = context.flags['password-generation'];
     const wanted = { user, path, certificateMs, format, via, generation };
     const { keyId, text, authorities, certificate } = await callCluster(context, 'createCredentials', wanted);
+    // A member of an earlier release ignores these options, and sends no CAs.
     if (authorities === undefined && (caFile !== undefined || via !== '' || generation !== 0)) {
       await callService(context, ACCESS_KEY_CALLS, 'delete', { id: keyId });
       throw new CommandFailure(
@@ -162,7 +158,7 @@ async function warnOfUncertifiedHost(
   host: string,
 ): Promise<void> {
   const { settings } = await callCluster(context, 'show');
-  const hosts = settings['certificate-hosts']?.toLowerCase().match(/[^\s,]+/g) ?? [];
+  const { hosts } = certificateSettings(settings);
   const certified = ['localhost', '127.0.0.1', ...hosts];
   if (certified.includes(host) || certified.includes(host.replace(/^[^.]+/, '*'))) return;
   context.terminal.error(

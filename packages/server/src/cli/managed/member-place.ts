@@ -25,12 +25,13 @@ export function placeOf(
   const port = { text: options['base-port'] ?? String(usual.basePort ?? BASE_PORT), origin: '--base-port' };
   const basePort = countOf(port, 1, 2 ** 16 - PORT_COUNT);
   const given = flags.get('name');
+  if (given?.slip !== undefined) refuse(given.slip);
   const name = given?.text ?? usual.name ?? nameAt(address, basePort);
   if (!/^\w[\w.-]*$/.test(name) || name.length > NAME_LENGTH_MAX)
     invalid(
       { text: name, origin: given?.origin ?? '--name' },
-      given?.slip?.replace(/\.$/, '') ??
-        `it must have at most ${NAME_LENGTH_MAX} letters, digits, dots and hyphens`,
+
+      `it must have at most ${NAME_LENGTH_MAX} letters, digits, dots and hyphens`,
     );
   return { name, address, basePort };
 }

@@ -193,7 +193,7 @@ async function nextSteps(
       () => 'TOKEN     # from: synod token create',
     );
     const where = isLoopbackHost(address)
-      ? 'twice on this machine, each with its own --data-dir, and its own --address or else --base-port and --namespace-port-offset'
+      ? 'twice on this machine, each with its own --data-dir and --address. Members that share an address need their own --base-port and --namespace-port-offset'
       : 'on two more machines';
     steps.push(`Run this ${where}. The token is secret, and lasts a day:\n\n  synod join ${token}`);
   }

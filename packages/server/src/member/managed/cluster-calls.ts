@@ -203,7 +203,7 @@ async function createCredentials(
     text: credentialsText({
       capabilities: call.capabilities,
       format: format === 'plain' ? 'plain' : 'shell',
-      generation: Number(generation),
+      generation: Number(generation ?? 0),
       via: typeof via === 'string' ? via : undefined,
       user,
       keyId,

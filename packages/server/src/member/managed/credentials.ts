@@ -49,7 +49,7 @@ ${variables.map(([name, value]) => `export ${name}=${shellWord(value)}\n`).join(
 # Clients skip the text around a certificate, so a copy of this file can be its own CA file.
 SYNOD_AUTHORITY='
 ${setup.clients.trusted.join('')}'
-case $SYNOD_USER in *[[:cntrl:]]) echo 'Save this credentials file with Unix line endings.' >&2; return 1; esac # no CRLF
+case $SYNOD_USER in *[[:cntrl:]]) echo 'Save this credentials file with Unix line endings.' >&2; return 1; esac # This comment hides a CR.
 [ -r "$SYNOD_CACERT" ] || if [ -n "\${BASH_SOURCE-}\${ZSH_VERSION-}" ]; then
   for synod_variable in ${paths.join(' ')}; do
     export "$synod_variable=$(realpath -- "\${BASH_SOURCE:-$0}")"

@@ -20,7 +20,7 @@ import { NameCopy } from './name-copy.ts';
 import { NodeKeeper } from './node-keeper.ts';
 
 /** Credentials files of `--via agent` name these ports. */
-const DEFAULT_PORTS = {
+export const DEFAULT_PORTS = {
   http: 8500,
   dns: 8600,
   etcd: 2379,
@@ -96,7 +96,7 @@ export class HostAgent {
     const serving = Promise.withResolvers<void>();
     // The ports come first, so that a second agent with the same flags fails before it changes anything.
     await this.listen(serving.promise);
-    const impatience = setTimeout(() => this.fallBackOnSavedNames(), heartbeatMs / 2).unref();
+    const fallback = setTimeout(() => this.fallBackOnSavedNames(), heartbeatMs / 2).unref();
     await this.takeFiles();
     await this.heartbeat();
     this.heartbeats = this.repeat(
@@ -105,7 +105,7 @@ export class HostAgent {
     );
     await this.keeper.sync();
     await this.followNames(true);
-    clearTimeout(impatience);
+    clearTimeout(fallback);
     this.fallBackOnSavedNames();
     const { least, eachNode, most } = NAMES_PAUSE_MS;
     void this.repeat(
