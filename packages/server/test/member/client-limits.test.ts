@@ -5,6 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { tableEncode } from '@synod/client/test/wire/table-codec.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
+import { Work } from '../../src/base/admission/work.ts';
 import { call, greeting } from './flood-frames.ts';
 import { type ClusterOptions, TestCluster, type TestMember } from './test-cluster.ts';
 
@@ -118,9 +119,13 @@ async function gatewayStatuses(context: TestContext, member: TestMember, count: 
   return statuses();
 }
 
-for (const [what, span] of [
-  ['a key', {}],
-  ['a prefix', { range_end: Buffer.from('m') }],
+const PREFIX = { range_end: Buffer.from('m') };
+
+for (const [what, span, isBusy] of [
+  ['a key', {}, false],
+  ['a prefix', PREFIX, false],
+  ['a key on a busy member', {}, true],
+  ['a prefix on a busy member', PREFIX, true],
 ] as const)
   test(`large reads of ${what} are made no faster than their client takes the answers`, LIMIT, async (t) => {
     const [calls, valueBytes] = [200, 500_000];
@@ -132,6 +137,8 @@ for (const [what, span] of [
       return Number(/^etcd_mvcc_range_total (\d+)/m.exec(metrics)![1]);
     };
     const before = await rangesRead();
+    // A busy member has no time left when a read wakes, so the read waits for a later turn.
+    if (isBusy) t.mock.method(Work.prototype, 'run', Work.prototype.later);
     const socket = connect(port, '127.0.0.1').pause();
     t.after(() => socket.destroy());
     // The limits differ, because equal lists would be built once.
@@ -145,8 +152,10 @@ for (const [what, span] of [
       );
     const requests = Array.from({ length: calls }, (_, at) => call(2 * at + 1, 'KV/Range', range(at)));
     socket.write(Buffer.concat([greeting(), ...requests.flat()]));
-    while ((await rangesRead()) === before);
-    assert.ok((await rangesRead()) - before < calls / 2);
+    // Wait until the member has begun to read, and has stopped again.
+    let [previous, read] = [0, 0];
+    while (read === 0 || read > previous) [previous, read] = [read, (await rangesRead()) - before];
+    assert.ok(read < calls / 2, `${read} of ${calls} ranges were read`);
     for await (const _ of socket) if (socket.bytesRead > calls * valueBytes) break;
     assert.equal((await rangesRead()) - before, calls);
   });

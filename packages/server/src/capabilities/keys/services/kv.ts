@@ -39,7 +39,7 @@ import {
   transactionCommandOf,
   writeTransactionBody,
 } from '../messages/transaction.ts';
-import { type AskedRange, answerLongRange } from './long-range.ts';
+import { type AskedRange, answerLongRange, ReadPace } from './long-range.ts';
 import { answerWith, refusesComputed } from './own-call.ts';
 import { openRangeStream } from './range-stream.ts';
 import { answerWithRanges, withoutLongPrevious, withoutLongRanges } from './transaction-ranges.ts';
@@ -167,32 +167,6 @@ function compact(context: EtcdContext, call: UnaryCall, caller: Caller | undefin
     { complete },
     caller,
   );
-}
-
-/** Many reads wake together when a quorum round or a long command ends, or a client catches up. So each waits for its turn again. */
-class ReadPace {
-  private readonly call: UnaryCall;
-  private readonly work: Work;
-  private hasTurn: boolean;
-
-  constructor(call: UnaryCall, work: Work, hasTurn: boolean) {
-    this.call = call;
-    this.work = work;
-    this.hasTurn = hasTurn;
-  }
-
-  postpone(read: () => void): boolean {
-    const { hasTurn } = this;
-    this.hasTurn = false;
-    if (this.call.postpone?.(read) === true) return true;
-    if (hasTurn) return false;
-    this.work.run(() => {
-      this.hasTurn = true;
-      read();
-      this.hasTurn = false;
-    });
-    return true;
-  }
 }
 
 type RangeOutcome = RangeResult | Failure | ServiceFailure;

@@ -16,6 +16,36 @@ export interface AskedRange {
   readonly query: RangeQuery;
 }
 
+/**
+ * Lets a read begin only when it has its turn and its client has room for the answer. Many reads wake together when a quorum round or
+ * a long command ends, or a client catches up. So each waits for its turn again, and checks its client after that wait.
+ */
+export class ReadPace {
+  private readonly call: UnaryCall;
+  private readonly work: Work;
+  private hasTurn: boolean;
+
+  constructor(call: UnaryCall, work: Work, hasTurn: boolean) {
+    this.call = call;
+    this.work = work;
+    this.hasTurn = hasTurn;
+  }
+
+  /** @returns true if the read must wait. `read` is then called later, and must ask again. */
+  postpone(read: () => void): boolean {
+    const { hasTurn } = this;
+    this.hasTurn = false;
+    if (this.call.postpone?.(read) === true) return true;
+    if (hasTurn) return false;
+    this.work.run(() => {
+      this.hasTurn = true;
+      read();
+      this.hasTurn = false;
+    });
+    return true;
+  }
+}
+
 export function answerLongRange(context: EtcdContext, asked: AskedRange, linearizable: boolean): void {
   const { service, observer } = context;
   const { call, caller, work, query } = asked;
@@ -36,11 +66,12 @@ export function answerLongRange(context: EtcdContext, asked: AskedRange, lineari
       else if (outcome.parts.length === 1) call.respond(outcome.parts[0]!);
       else call.respondInParts({ ...outcome, isCutAtFields: true }, work);
     });
+  const pace = new ReadPace(call, work, !linearizable);
   const begin = (): void => {
-    if (call.postpone?.(begin) !== true) work.run(() => build(0));
+    if (!pace.postpone(begin)) build(0);
   };
   if (!linearizable) {
-    if (call.postpone?.(begin) !== true) build(0);
+    begin();
     return;
   }
   service.catchUp((failure) => {
