@@ -30,7 +30,6 @@ export function placeOf(
   if (!/^\w[\w.-]*$/.test(name) || name.length > NAME_LENGTH_MAX)
     invalid(
       { text: name, origin: given?.origin ?? '--name' },
-
       `it must have at most ${NAME_LENGTH_MAX} letters, digits, dots and hyphens`,
     );
   return { name, address, basePort };

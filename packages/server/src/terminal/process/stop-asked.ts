@@ -1,4 +1,4 @@
-/** Waits until a process is asked to stop: by a signal, or because its parent process is gone. Then ends it. */
+/** How a server process stops: it waits for a signal or for the end of its parent process, and exits. */
 import { closeSync } from 'node:fs';
 
 /** Ctrl-C can arrive twice, from the terminal and from npm. Requests this close together count as one. */
