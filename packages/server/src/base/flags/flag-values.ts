@@ -97,3 +97,32 @@ export function bytesOfSize(text: string): number | undefined {
     ? undefined
     : Math.floor(Number(count) * 1024 ** ('kmgt'.indexOf(unit.toLowerCase()) + 1));
 }
+
+const SECRET_VARIABLE = /PASSWORD$|SECRET/;
+
+const SLIPS: readonly (readonly [pattern: RegExp, problem: string])[] = [
+  [/\r(?!\n)/, 'contains a carriage return. Save the environment file with Unix line endings.'],
+  // systemd drops the blanks between a closing quotation mark and the comment.
+  [
+    /(^|\s)#|#\s/,
+    'contains a comment, which systemd and Docker keep as part of the value. Put the comment on a line of its own.',
+  ],
+  [
+    /^\s|\s$/,
+    'begins or ends with white space, which Docker keeps as part of the value. Remove the white space.',
+  ],
+  [
+    /^[“‘]|^["'][^"']*$|^[^"']*["'”’]$/,
+    'has a quotation mark that is unpaired or typographic. Remove the quotation mark.',
+  ],
+];
+
+/**
+ * Removes a trailing carriage return, which files saved on Windows have, and quotation marks, which Docker leaves in place although
+ * shells and systemd remove them.
+ */
+export function valueOfVariable(origin: string, given: string): GivenValue {
+  const text = given.replace(/[\r\n]+$/, '').replace(/^(["'])(.*)\1$/s, '$2');
+  const slip = SECRET_VARIABLE.test(origin) ? undefined : SLIPS.find(([pattern]) => pattern.test(text));
+  return { text, origin, slip: slip && `${origin} ${slip[1]}` };
+}

@@ -2,9 +2,9 @@
 
 import type { ProtocolName } from '@synod/consensus';
 import { type ClusterSetup, setupIn } from '@synod/coordination/setup/setup-module.ts';
+import { passphrasesIn } from '../../base/flags/passphrase-file.ts';
 import { CAPABILITIES } from '../../capabilities/list.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
-import { passphrasesIn } from '../../member/config/passphrase-file.ts';
 import { Values } from '../../member/config/values.ts';
 import { canOpen } from '../../member/managed/authority.ts';
 import { switched } from '../../member/managed/cluster-settings.ts';

@@ -2,14 +2,13 @@
 
 import { resolve } from 'node:path';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
-import { durationMsOf, invalid } from '../../base/flags/flag-values.ts';
+import { durationMsOf, invalid, valueOfVariable } from '../../base/flags/flag-values.ts';
+import { passphrasesIn } from '../../base/flags/passphrase-file.ts';
 import type { BackupPlan, BackupSettings } from '../../host/member-config.ts';
 import { BackupProblem } from '../../services/backup/backup-problem.ts';
 import { parseRetention, RETENTION_FORM } from '../../services/backup/repository/retention.ts';
 import { s3Place } from '../../services/backup/targets/s3-place.ts';
 import type { ConfigSources } from './config-sources.ts';
-import { valueOfVariable } from './given-flags.ts';
-import { passphrasesIn } from './passphrase-file.ts';
 import type { Values } from './values.ts';
 
 const INTERVAL_MS_MIN = 1_000;

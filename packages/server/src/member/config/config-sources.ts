@@ -2,11 +2,12 @@
 
 import { refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
+import { valueOfVariable } from '../../base/flags/flag-values.ts';
 import { pathWithHome } from '../../base/flags/home-path.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { flagsOfFile } from './file-flags.ts';
 import { flagsWith } from './flags.ts';
-import { flagsOfArguments, flagsOfEnvironment, type GivenFlags, valueOfVariable } from './given-flags.ts';
+import { flagsOfArguments, flagsOfEnvironment, type GivenFlags } from './given-flags.ts';
 
 export interface ConfigSources {
   /** All capabilities of this release. Each has flags of its own. */

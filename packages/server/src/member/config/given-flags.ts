@@ -5,6 +5,7 @@
 
 import { refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
+import { valueOfVariable } from '../../base/flags/flag-values.ts';
 import { closestWord } from './closest-word.ts';
 import { type FlagName, flagNamed, isBoolean, type KnownFlags, type StartFlag } from './flags.ts';
 
@@ -64,35 +65,6 @@ export function flagsOfEnvironment(
 /** White space around such a text cannot be dropped, because it may be in the name or the directory of an existing member. */
 function isFreeText(flag: StartFlag): boolean {
   return flag.status === 'works' && flag.kind === 'string' && flag.choices === undefined;
-}
-
-const SECRET_VARIABLE = /PASSWORD$|SECRET/;
-
-const SLIPS: readonly (readonly [pattern: RegExp, problem: string])[] = [
-  [/\r(?!\n)/, 'contains a carriage return. Save the environment file with Unix line endings.'],
-  // systemd drops the blanks between a closing quotation mark and the comment.
-  [
-    /(^|\s)#|#\s/,
-    'contains a comment, which systemd and Docker keep as part of the value. Put the comment on a line of its own.',
-  ],
-  [
-    /^\s|\s$/,
-    'begins or ends with white space, which Docker keeps as part of the value. Remove the white space.',
-  ],
-  [
-    /^[“‘]|^["'][^"']*$|^[^"']*["'”’]$/,
-    'has a quotation mark that is unpaired or typographic. Remove the quotation mark.',
-  ],
-];
-
-/**
- * Removes a trailing carriage return, which files saved on Windows have, and quotation marks, which Docker leaves in place although
- * shells and systemd remove them.
- */
-export function valueOfVariable(origin: string, given: string): GivenValue {
-  const text = given.replace(/[\r\n]+$/, '').replace(/^(["'])(.*)\1$/s, '$2');
-  const slip = SECRET_VARIABLE.test(origin) ? undefined : SLIPS.find(([pattern]) => pattern.test(text));
-  return { text, origin, slip: slip && `${origin} ${slip[1]}` };
 }
 
 function refuseUnknown(known: KnownFlags, name: string): never {

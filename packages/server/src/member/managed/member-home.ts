@@ -5,7 +5,7 @@ import type { ProtocolName } from '@synod/consensus';
 import type { ClusterSetup } from '@synod/coordination/setup/setup-module.ts';
 import { makeDirectory, writeWhole } from '@synod/network/files/durable-files.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
-import { passphrasesIn } from '../config/passphrase-file.ts';
+import { passphrasesIn } from '../../base/flags/passphrase-file.ts';
 
 export interface MemberPlace {
   readonly name: string;

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { ConfigFailure } from '../../../base/flags/config-problem.ts';
-import { passphrasesIn } from '../../../member/config/passphrase-file.ts';
+import { passphrasesIn } from '../../../base/flags/passphrase-file.ts';
 import { StartFailure } from '../../../member/start-failure.ts';
 import { BackupProblem } from '../../../services/backup/backup-problem.ts';
 import type { BackupManifest, BackupSummary } from '../../../services/backup/repository/manifest.ts';
