@@ -1,6 +1,7 @@
 /** What works now, but would not bear a fault that the layout seems to bear. */
 
 import { majoritySize } from '@synod/consensus';
+import { CLOCK_ERROR_MS_MAX } from './cluster-clock.ts';
 import {
   among,
   areWitnesses,
@@ -10,9 +11,6 @@ import {
   type SurveyedGroup,
   type SurveyedMember,
 } from './survey.ts';
-
-/** Clocks of synchronised machines differ by milliseconds. */
-const CLOCK_ERROR_MS_MAX = 5_000;
 
 /** The zones of the running members, each with the groups that would stop without it. */
 export function groupsNeedingZones(survey: Survey): Map<string, SurveyedGroup[]> {

@@ -1,5 +1,7 @@
 /** The file store's state behind the service of its group, with promises and with the store's own refusals. */
+
 import type { CoordinationService, ServiceErrorCode } from '../service/service-api.ts';
+import type { ClusterTime } from '../state/cluster-time.ts';
 import type {
   ChangeInput,
   ChangeOutput,
@@ -26,25 +28,25 @@ const TOO_NEW = 'a member runs an earlier release that cannot do this; upgrade a
 
 export class FileService implements FileStatePort {
   private readonly service: CoordinationService;
-  private readonly timeOfDayMs: () => number;
+  private readonly time: ClusterTime;
 
-  constructor(service: CoordinationService, timeOfDayMs: () => number) {
+  constructor(service: CoordinationService, time: ClusterTime) {
     this.service = service;
-    this.timeOfDayMs = timeOfDayMs;
+    this.time = time;
   }
 
   ask<Kind extends keyof StoreQuestions>(
     kind: Kind,
     question: QuestionInput<Kind>,
   ): Promise<QuestionOutput<Kind>> {
-    return this.read(true, (state) => state.answer(kind, question, this.timeOfDayMs()));
+    return this.read(true, (state) => state.answer(kind, question, this.timeFor(kind)));
   }
 
   peek<Kind extends keyof StoreQuestions>(
     kind: Kind,
     question: QuestionInput<Kind>,
   ): Promise<QuestionOutput<Kind>> {
-    return this.read(false, (state) => state.answer(kind, question, this.timeOfDayMs()));
+    return this.read(false, (state) => state.answer(kind, question, this.timeFor(kind)));
   }
 
   change<Kind extends keyof StoreChanges>(
@@ -52,7 +54,7 @@ export class FileService implements FileStatePort {
     change: ChangeInput<Kind>,
   ): Promise<ChangeOutput<Kind>> {
     return new Promise((resolve, reject) =>
-      this.service.submitTo(filesModule, filesCommand(kind, change, this.timeOfDayMs()), {
+      this.service.submitTo(filesModule, filesCommand(kind, change, this.timeFor(kind)), {
         complete(result) {
           if (result.kind === 'filesChanged') resolve(result.output as ChangeOutput<Kind>);
           else if (result.kind === 'filesRefused') reject(result.refusal);
@@ -65,6 +67,10 @@ export class FileService implements FileStatePort {
         },
       }),
     );
+  }
+
+  private timeFor(kind: keyof StoreQuestions | keyof StoreChanges): number {
+    return kind === 'sweep' || kind === 'isSweepDue' ? this.time.passedMs() : this.time.nowMs();
   }
 
   private read<Answer>(isLinearizable: boolean, answer: (state: FilesState) => Answer): Promise<Answer> {

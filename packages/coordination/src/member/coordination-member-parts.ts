@@ -14,6 +14,7 @@ import type { PlacementMove } from '../service/placement/leader-placement.ts';
 import type { VoterReports } from '../service/placement/voter-reports.ts';
 import type { Reachable } from '../service/quorum-care.ts';
 import type { AgreedTransport } from '../service/version-agreement.ts';
+import type { ClusterTime } from '../state/cluster-time.ts';
 import type { Revision } from '../state/values.ts';
 import type { LeaderlessFacts } from './leaderless-notice.ts';
 import type { MemberPaces } from './paces.ts';
@@ -58,6 +59,8 @@ export interface CoordinationMemberParts {
   readonly isDiskFull?: () => boolean;
   /** Whether the stored data has nearly filled the memory. Then no more is stored. Default: false. */
   readonly isMemoryFull?: () => boolean;
+  /** Default: the timestamps in the state are trusted. */
+  readonly time?: ClusterTime;
   /** Those of group 0, if this is another group. */
   readonly voterReports?: VoterReports;
   readonly otherGroups?: OtherGroups;

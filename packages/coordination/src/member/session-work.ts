@@ -12,7 +12,7 @@ import { treeModule } from '../tree/tree-module.ts';
 import type { CoordinationMemberParts } from './coordination-member-parts.ts';
 
 export interface SessionWorkParts
-  extends Pick<CoordinationMemberParts, 'replica' | 'leaseExtensionMs' | 'paces'> {
+  extends Pick<CoordinationMemberParts, 'replica' | 'leaseExtensionMs' | 'paces' | 'time'> {
   readonly machine: CoordinationMachine;
   /** The quorum rounds of renewals. */
   readonly rounds: LeadershipParts['replica'];

@@ -2,8 +2,10 @@
  * What only the leader does for the tree: it ends sessions whose clients are silent, and deletes containers and TTL znodes that
  * are no longer used. Without sessions it submits nothing, so a cluster that never uses the tree has no entries of it.
  */
+
 import { ByteReader, ByteWriter, readHexId, writeHexId } from '@synod/consensus';
 import { ZNODES_A_REAP_MAX } from '../limits.ts';
+import type { ClusterTime } from '../state/cluster-time.ts';
 import { SessionClock } from '../tree/session-clock.ts';
 import type { Tree } from '../tree/tree.ts';
 import type { TreeChange, TreeCommand, TreeResult } from '../tree/tree-commands.ts';
@@ -15,6 +17,7 @@ export interface LeaderSessionsParts extends LeadershipParts {
   readonly tree: Tree;
   readonly leaderCalls: Pick<LeaderCalls, 'serve'>;
   readonly nowMs: () => number;
+  readonly time?: ClusterTime;
   /** Added to every session when leadership changes: an election timeout. */
   readonly extensionMs: number;
   readonly expiriesATick: number;
@@ -115,14 +118,18 @@ export class LeaderSessions {
   }
 
   private reap(nowMs: number): void {
-    const { tree, reapIntervalMs } = this.parts;
+    const { tree, reapIntervalMs, time } = this.parts;
     if (this.wall.timeMs !== tree.timeMs) this.wall = { timeMs: tree.timeMs, seenMs: nowMs };
     if (this.isReaping || nowMs - this.reapedMs < reapIntervalMs) return;
     this.reapedMs = nowMs;
-    const wallMs = this.wall.timeMs + nowMs - this.wall.seenMs;
+    const writtenMs = this.wall.timeMs + nowMs - this.wall.seenMs;
+    const wallMs = Math.min(writtenMs, time?.nowMs() ?? writtenMs);
+    const passedMs = Math.min(wallMs, time?.passedMs() ?? wallMs);
     const znodes = [];
     for (const { path, mzxid, pzxid, mtimeMs, ttlMs } of tree.reapable()) {
-      if (ttlMs > 0 && wallMs - mtimeMs <= ttlMs) continue;
+      // A jump that is in doubt ages no znode. But one that was written after the jump need not wait for it.
+      const ageMs = (mtimeMs > (passedMs + wallMs) / 2 ? wallMs : passedMs) - mtimeMs;
+      if (ttlMs > 0 && ageMs <= ttlMs) continue;
       znodes.push({ path, mzxid, pzxid });
       if (znodes.length === ZNODES_A_REAP_MAX) break;
     }

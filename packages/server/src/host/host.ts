@@ -4,6 +4,7 @@ import type { Duplex } from 'node:stream';
 import type { CoordinationMember, RangeQuery } from '@synod/coordination';
 import type { MemberQuestions } from '@synod/coordination/control/questions.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { ClusterTime } from '@synod/coordination/state/cluster-time.ts';
 import type { Admission } from '../base/admission/admission.ts';
 import type { HostDisk } from '../base/disk/disk-api.ts';
 import type { Audit } from '../base/log/audit-entry.ts';
@@ -32,6 +33,8 @@ export interface BasicHost {
   /** Group 0. `service-calls.ts` submits to it and reads it. */
   readonly service: CoordinationService;
   readonly follow: Follow;
+  /** Use it in the place of `Date.now` for whatever is stored or expires. */
+  readonly time: ClusterTime;
   /** All members know what this version has added. */
   clusterVersion(): number;
   /** Resolves when the member has applied everything that was committed before it started. Requests must wait until then. */

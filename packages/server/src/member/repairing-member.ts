@@ -7,7 +7,7 @@ import type { MemberConfig } from '../host/member-config.ts';
 import { Damage, Superseded } from './damage.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import { JOIN_PACES } from './join-cluster.ts';
-import { type RepairParts, refusal, repair, wasReplaced } from './repair.ts';
+import type { RepairParts } from './repair.ts';
 import type { MemberTuning, RunningMember } from './running-member.ts';
 
 /** One start of a member. */
@@ -110,6 +110,7 @@ export class RepairingMember implements RunningMember {
     void life.failed.then(this.failure.resolve);
     let isOver = false;
     void life.removed.then(async (advice) => {
+      const { wasReplaced } = await import('./repair.ts');
       const isReplaced = await wasReplaced(life.identity, this.repairParts());
       if (isOver) return;
       if (!isReplaced) this.removal.resolve(advice);
@@ -134,6 +135,7 @@ export class RepairingMember implements RunningMember {
   }
 
   private async repairAndStart(damage: Damage): Promise<void> {
+    const { refusal, repair } = await import('./repair.ts');
     const { repaired } = this.history;
     const { autoRepair, forceNewCluster } = this.parts.config;
     if (damage instanceof Superseded)

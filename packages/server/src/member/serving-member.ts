@@ -18,6 +18,7 @@ import {
   type CoordinationMemberParts,
   MEMBER_CALLER,
 } from '@synod/coordination';
+import { TIME } from '@synod/coordination/control/cluster-clock.ts';
 import { type MemberControl, openControl } from '@synod/coordination/control/member-control.ts';
 import type { ControlPorts } from '@synod/coordination/control/ports.ts';
 import type { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
@@ -67,6 +68,7 @@ import { groupSurroundings, showGroups } from './host-groups.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import { DRAIN_TIMEOUT_MS, HANDOVER_TIMEOUT_MS, SHUTDOWN_TIMEOUT_MS } from './limits.ts';
 import type { LoadedProtocols } from './load-protocols.ts';
+import { MemberClock } from './member-clock.ts';
 import { DISK_GROUP, diskFindings, openDiskFloor } from './member-disk.ts';
 import { passwordHasher, sharedSettings } from './member-settings.ts';
 import { MemoryWatch } from './memory-watch.ts';
@@ -115,6 +117,7 @@ export class ServingMember {
   readonly capabilities: ReadonlyMap<string, RunningCapability>;
   private readonly parts: ServingMemberParts;
   private readonly id: MemberId;
+  private readonly time: MemberClock;
   private readonly memory: MemoryWatch | undefined;
   private readonly ownGroups: HostedGroups;
   private readonly workers: WorkerPool | undefined;
@@ -136,7 +139,12 @@ export class ServingMember {
     this.disk.expect(() => storage.backend.pendingBytes);
     this.memory = this.watchMemory();
     const isMemoryFull = (): boolean => this.memory?.isFull === true;
-    const settings = { ...sharedSettings(parts, this.disk, () => transport.traffic()), isMemoryFull };
+    this.time = this.makeClock();
+    const settings = {
+      ...sharedSettings(parts, this.disk, () => transport.traffic()),
+      isMemoryFull,
+      time: this.time,
+    };
     this.member = new CoordinationMember({
       ...settings,
       ...this.ownSettings(),
@@ -181,11 +189,7 @@ export class ServingMember {
       ports,
       async () => (await import('../services/health/obstacle-words.ts')).OBSTACLE_WORDS,
     );
-    host.checks.ofMember.push(
-      () => diskFindings(this.disk.ownFigures),
-      () => this.memory?.findings() ?? [],
-      () => this.cloneFindings(),
-    );
+    this.addChecks(host);
     watchAssertions(host, this.stopped.signal);
     parts.tuning.onHost?.(host, this.control);
     const { capabilities, inWorkers, dashboard } = parts.protocols;
@@ -257,6 +261,24 @@ export class ServingMember {
     });
     watch.addMetrics(metrics.families);
     return watch;
+  }
+
+  private makeClock(): MemberClock {
+    const { config, members, machine, observing } = this.parts;
+    return new MemberClock(config.dataDirectory, {
+      members,
+      voters: () => machine.directory.list().flatMap(({ id, isLearner }) => (isLearner ? [] : id)),
+      askMember: observing && (() => this.health.uplink.ask(TIME, {})),
+    });
+  }
+
+  private addChecks(host: Host): void {
+    host.checks.ofMember.push(
+      () => diskFindings(this.disk.ownFigures),
+      () => this.memory?.findings() ?? [],
+      () => this.cloneFindings(),
+      () => this.time.findings(),
+    );
   }
 
   private cloneFindings(): HealthFinding[] {
@@ -341,6 +363,7 @@ export class ServingMember {
       config,
       process: config.workers ? 'member' : undefined,
       service,
+      time: this.time,
       follow: follower(service, this.stopped.signal),
       clusterVersion: () => this.parts.machine.clusterVersion,
       serving: this.serving.promise,
@@ -358,7 +381,7 @@ export class ServingMember {
       metricsPage: metrics.page,
       routes: new HttpRoutes(),
       calls,
-      tokens: tokensOf(this.parts.webTokenKeys, this.member),
+      tokens: tokensOf(this.parts.webTokenKeys, this.member, this.time),
       failed: this.parts.failed,
       rangeAnswered: (query, milliseconds, succeeded) =>
         metrics.requests.rangeAnswered(query, milliseconds, succeeded),
@@ -409,6 +432,7 @@ export class ServingMember {
     const tick = (): void => {
       if (!this.stopped.signal.aborted) {
         this.disk.tick();
+        this.time.tick();
         void this.memory?.tick(CLOCK.nowMs());
         shrinker.tick(this.disk.figures(undefined));
       }
@@ -439,9 +463,10 @@ export class ServingMember {
     };
     if (this.parts.observing !== undefined) this.parts.observing.serveStale = serve;
     this.member.publish({ name, peerUrls, clientUrls }, () => {
-      const { beforeServing } = this.parts.tuning;
-      if (beforeServing === undefined) serve();
-      else beforeServing().then(serve, ({ message }: Error) => this.parts.failed(message));
+      this.time
+        .compare()
+        .then(this.parts.tuning.beforeServing)
+        .then(serve, ({ message }: Error) => this.parts.failed(message));
     });
   }
 
@@ -484,6 +509,7 @@ export class ServingMember {
     // Watches never end by themselves.
     await Promise.race([clientsGone, delay(SHUTDOWN_TIMEOUT_MS)]);
     if (this.parts.config.observe?.isTransient && this.member.observers!.isEnrolled) await this.leaveRoster();
+    this.time.save();
     await this.abandon();
     const { machine } = this.parts;
     // Not needed for safety, but the next start has less to replay. Does not wait for a large entry.
@@ -498,6 +524,7 @@ export class ServingMember {
     this.listeners.close();
     await Promise.all(this.protocols.map((protocol) => protocol.stop()));
     await this.ownGroups.close();
+    await this.time.saved;
     await this.disk.close();
     await this.passwords.stop();
     await new Promise<void>((resolve) => this.member.stop(resolve));

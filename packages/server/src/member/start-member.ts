@@ -11,7 +11,6 @@ import { AssembledMember } from './assembled-member.ts';
 import type { FeatureGates } from './config/feature-gates.ts';
 import { refuseOutdated } from './damage.ts';
 import { loadProtocols } from './load-protocols.ts';
-import { observerConfig, settleObserver } from './observer-identity.ts';
 import { auditOutput } from './open-audit.ts';
 import { type MemberLife, type RepairHistory, RepairingMember } from './repairing-member.ts';
 import type { MemberTuning, RunningMember } from './running-member.ts';
@@ -77,8 +76,12 @@ async function startLife(
     await makeCertificates(config, log);
     // A wrong path must end the start before the member joins.
     if (config.auditLog !== undefined) auditOutput(config.auditLog, log);
-    const identity = config.observe
-      ? await settleObserver({ config, log, paces: tuning.joinPaces, stopping: tuning.stopping }, storage)
+    const observer = config.observe && (await import('./observer-identity.ts'));
+    const identity = observer
+      ? await observer.settleObserver(
+          { config, log, paces: tuning.joinPaces, stopping: tuning.stopping },
+          storage,
+        )
       : await settleIdentity(config, storage, log, {
           joinPaces: tuning.joinPaces,
           discovery: { paces: tuning.discoveryPaces, signal: tuning.stopping },
@@ -88,7 +91,7 @@ async function startLife(
       new SlowRequests(config.slowRequests, log, () => performance.now()),
     );
     member = new AssembledMember({
-      config: observerConfig(config, identity),
+      config: observer?.observerConfig(config, identity) ?? config,
       protocols,
       identity,
       log,

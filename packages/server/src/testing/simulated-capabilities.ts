@@ -27,6 +27,7 @@ export class SimulatedCapabilities extends OwnCalls {
     const tell = (message: string, facts = {}): void => note(`${message} ${JSON.stringify(facts)}`);
     const host = {
       service: Object.assign(service, { timers: time.memberClock }),
+      time: { nowMs: time.memberClock.dateMs, passedMs: time.memberClock.dateMs },
       follow: follower(service, this.ending.signal),
       serving: this.serving.promise,
       clusterVersion: () => machine.clusterVersion,

@@ -206,7 +206,7 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
 }
 
 function stateOfBucket(member: GuardedMember, bucket: string, uploadId = ''): Promise<unknown> {
-  const files = new FileService(member.groups.get('files')!, Date.now);
+  const files = new FileService(member.groups.get('files')!, { nowMs: Date.now, passedMs: Date.now });
   const question = {
     bucket,
     key: 'file',

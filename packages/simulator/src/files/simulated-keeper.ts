@@ -198,7 +198,8 @@ export class SimulatedKeeper {
     const { around } = this;
     const { random, world } = around;
     const skewMs = random.below(300_000);
-    const service = new FileService(life.service, () => Math.floor(world.queue.nowMs * DAY_SPEED) + skewMs);
+    const nowMs = (): number => Math.floor(world.queue.nowMs * DAY_SPEED) + skewMs;
+    const service = new FileService(life.service, { nowMs, passedMs: nowMs });
     return {
       ask: (kind, question) => service.ask(kind, question).finally(pass),
       peek: (kind, question) => service.peek(kind, question).finally(pass),

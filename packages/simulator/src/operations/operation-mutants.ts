@@ -2,6 +2,7 @@
 
 import type { ConsensusCore } from '@synod/consensus';
 import type { Timeouts } from '@synod/consensus/core/timeouts.ts';
+import type { ClusterClock } from '@synod/coordination/control/cluster-clock.ts';
 import type { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
 import { MANAGED, type ManagedStanding } from '@synod/coordination/control/managed/standings.ts';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
@@ -18,6 +19,7 @@ export interface OperationMutant extends Mutant {
   readonly admitting?: (control: MemberControl) => MemberControl;
   /** Changes what the operator and the trials see. */
   readonly survey?: (survey: Survey) => void;
+  readonly clock?: (clock: ClusterClock) => void;
   readonly settings?: (settings: RollingSettings) => void;
   readonly recovery?: (recovery: MemberRecovery, isNewProcess: boolean) => void;
 }
@@ -67,6 +69,15 @@ export const OPERATION_MUTANTS: readonly OperationMutant[] = [
           current,
           placement: group.placement && { ...group.placement, target: voters },
         });
+    },
+  },
+  {
+    name: 'one-clock-suffices',
+    of: 'TI1',
+    what: 'a member takes the time from fewer voters than a majority',
+    clock(clock) {
+      const follow = clock['followMajority'].bind(clock);
+      clock['followMajority'] = (readings) => follow(readings, 1);
     },
   },
   {

@@ -1,10 +1,12 @@
 /** An operator runs a managed cluster under faults, with the production code that operates it. Its parts are in ../operations. */
+
 import type { ReplicaStatus } from '@synod/consensus';
 import { groupsModule, isPlainLearner, placementsModule } from '@synod/coordination';
 import { needsRestart } from '@synod/coordination/control/managed/rolling-settings.ts';
 import { type ClusterSettings, setupModule } from '@synod/coordination/setup/setup-module.ts';
 import { PARTIAL_LINK_KINDS } from '../faults/fault.ts';
 import { require } from '../model/rule-broken.ts';
+import { tryClocks } from '../operations/clock-trial.ts';
 import { tryHealth, watchHealth } from '../operations/health-trials.ts';
 import { firstSetup } from '../operations/managed-machine.ts';
 import { OperatedCluster } from '../operations/operated-cluster.ts';
@@ -46,6 +48,7 @@ async function run(cluster: OperatedCluster): Promise<void> {
   await cluster.insist('MC9', () => whoLacksSettings(cluster));
   await cluster.insist('R21', async () => (await whatIsUnderWay(cluster)) ?? whoDiffers(cluster));
   await tryHealth(cluster);
+  await tryClocks(cluster);
 }
 
 /** Without faults. */

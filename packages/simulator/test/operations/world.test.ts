@@ -3,7 +3,7 @@ import { testWorld } from '../world-tests.ts';
 
 testWorld({
   name: 'operations',
-  rules: 'HE1 to HE3, RC1 to RC8, MC5, MC6, MC9, GR5, H10 and W8',
+  rules: 'HE1 to HE3, RC1 to RC8, MC5, MC6, MC9, GR5, H10, TI1 and W8',
   cases: ['recoveries', 'destroyed', 'interrupted'],
   shortSeeds: [6, 19],
   longSeeds: 60,
@@ -11,6 +11,7 @@ testWorld({
     'stuck-leader-stays': 15,
     'health-trusts-heartbeats': 13,
     'without-sees-group-0-only': 125,
+    'one-clock-suffices': 6,
     'zones-of-group-0-only': 9,
     'spares-take-majority': 11,
     'removes-unasked': 6,

@@ -181,7 +181,7 @@ export class FileStoreServer implements RunningCapability {
       });
       if (group === undefined || group.closing.aborted || this.isStopped) continue;
       this.group = group;
-      this.state = new FileService(group.service, Date.now);
+      this.state = new FileService(group.service, this.host.time);
       group.machine.state(filesModule).store.events.onEvent = this.events.wake;
       group.closing.addEventListener('abort', () => {
         this.group = undefined;
@@ -283,6 +283,8 @@ export class FileStoreServer implements RunningCapability {
       storeSize: () => this.storeSize(),
       drained: () => host.groups.hostsOf(GROUP).filter((member) => host.groups.isDrained(member)),
       spares: async () => (await membersOf(host.service)).filter(isSpare).map(({ id }) => id),
+      nowMs: host.time.nowMs,
+      passedMs: host.time.passedMs,
       isLeader: () => this.group?.service.status().leader === host.service.memberId,
       isHeld: () => this.holds.isHeld,
       log: (level, message, facts) => host.log[level](message, facts),

@@ -68,7 +68,14 @@ const keeper = new ThreadKeeper(calls, new BlobStreams(streams), log);
 const actions = adminActions(keeper, calls.remote);
 const member = new ThreadCalls<DoorCalls>(doorPort, {}).remote;
 const doors = openDoors(
-  { files: keeper.files, member, log, admission, isLeader: calls.remote.isLeader },
+  {
+    files: keeper.files,
+    member,
+    log,
+    admission,
+    isLeader: calls.remote.isLeader,
+    passedMs: calls.remote.passedMs,
+  },
   config,
 );
 

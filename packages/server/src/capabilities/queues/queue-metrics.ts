@@ -55,9 +55,7 @@ export function addQueueMetrics(metrics: MetricFamilies, member: QueueMember): v
     'synod_queue_oldest_message_age_seconds',
     'How long ago the oldest message of a queue was sent.',
     () =>
-      byQueue(
-        (parts) => Math.max(0, ...parts.map((part) => oldestAgeMs(part, broker.clock.dateMs()))) / 1000,
-      ),
+      byQueue((parts) => Math.max(0, ...parts.map((part) => oldestAgeMs(part, broker.time.nowMs()))) / 1000),
   );
   metrics.gauges(
     'synod_queue_waiting_receives',

@@ -67,6 +67,7 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
       watches,
       settings,
       users: new LoginUsers(host, settings),
+      time: host.time,
       audit: host.audit,
       admission: host.admission,
       signIns: host.passwords.pace,

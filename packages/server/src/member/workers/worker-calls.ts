@@ -26,6 +26,7 @@ import { namespacesModule } from '@synod/coordination/namespaces/namespaces-modu
 import { queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
 import type { VoterReport } from '@synod/coordination/service/placement/voter-report.ts';
 import type { CoordinationService, MemberStatus } from '@synod/coordination/service/service-api.ts';
+import type { ClusterTime } from '@synod/coordination/state/cluster-time.ts';
 import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
 import type { LoadTables } from '../../base/admission/lanes.ts';
 import type { Audit } from '../../base/log/audit-entry.ts';
@@ -92,6 +93,7 @@ export interface ParentFacts {
   readonly round: number;
   readonly diskTrouble: string | undefined;
   readonly isMemoryFull: boolean;
+  readonly time: Readonly<Record<keyof ClusterTime, number>>;
   /** The members that it has a link to. */
   readonly peers: ReadonlyMap<string, PeerFacts>;
 }

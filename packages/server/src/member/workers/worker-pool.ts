@@ -228,6 +228,7 @@ export class WorkerPool implements Protocol {
       round: cluster.voterReports.round,
       diskTrouble: host.health.diskTrouble(),
       isMemoryFull: this.parts.isMemoryFull(),
+      time: { nowMs: host.time.nowMs(), passedMs: host.time.passedMs() },
       peers: new Map(transport.connectedPeers.map((peer) => [peer, this.peerFacts(peer)])),
     };
   }

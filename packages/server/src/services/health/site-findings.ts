@@ -58,7 +58,7 @@ export function spareFindings(survey: Survey): HealthFinding[] {
 export function clockFindings(survey: Survey): HealthFinding[] {
   return wrongClocks(survey).map(({ member, aheadMs }) =>
     warning(
-      `The clock of ${survey.nameOf(member.id)} is ${durationText(Math.ceil(Math.abs(aheadMs) / 1000))} ${aheadMs > 0 ? 'ahead of' : 'behind'} the others. Certificates, tokens, queues and backups go by it.`,
+      `The clock of ${survey.nameOf(member.id)} is ${durationText(Math.ceil(Math.abs(aheadMs) / 1000))} ${aheadMs > 0 ? 'ahead of' : 'behind'} the others. It checks certificates and signed requests by that clock.`,
       'Set the clocks of all machines by NTP.',
     ),
   );

@@ -58,6 +58,7 @@ export function namespaceHost(
       },
     },
     service,
+    time: host.time,
     follow: follower(service, closing),
     clusterVersion: () => machine.clusterVersion,
     serving: Promise.resolve(),
@@ -77,7 +78,7 @@ export function namespaceHost(
     routes: new HttpRoutes(),
     calls,
     passwords: host.passwords.withoutLoginKeys(),
-    tokens: tokensOf(webTokenKeys, state, group),
+    tokens: tokensOf(webTokenKeys, state, host.time, group),
     failed: (reason) => host.groups.takeDown(group, reason),
     rangeAnswered: () => {},
     // No client reaches these. Each is named, so that a new part of the host needs a decision here.

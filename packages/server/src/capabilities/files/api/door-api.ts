@@ -22,6 +22,8 @@ export interface DoorHost<Calls> {
   readonly log: Pick<Log, 'debug' | 'info' | 'warn' | 'error'>;
   /** Whether this member leads the store's group, for work that one member should do. */
   isLeader(): Promise<boolean>;
+  /** See `ClusterTime`. */
+  passedMs(): Promise<number>;
 }
 
 /** Doors that listen. They end with the thread. */

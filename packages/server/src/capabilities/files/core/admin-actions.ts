@@ -67,7 +67,8 @@ export function adminActions(keeper: ThreadKeeper, member: ThreadCalls<MemberThr
     },
     removeFolder: (place: FilePlace) => files.change('removeFolder', place).then(done),
     trash: (question: Question<'trash'>) => files.ask('trash', question),
-    async emptyTrash({ bucket, untilMs = Date.now() }: { bucket: string; untilMs?: number | undefined }) {
+    async emptyTrash({ bucket, untilMs }: { bucket: string; untilMs?: number | undefined }) {
+      untilMs ??= await member.nowMs();
       return { ...(await files.change('emptyTrash', { bucket, untilMs })), untilMs };
     },
     purge: (place: FilePlace) => files.change('purge', place),

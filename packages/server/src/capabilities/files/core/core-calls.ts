@@ -10,6 +10,7 @@ import type {
   KeeperPorts,
 } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.ts';
+import type { ClusterTime } from '@synod/coordination/state/cluster-time.ts';
 import type { AdmissionFigures } from '../../../base/admission/admission.ts';
 import type { LoadTables } from '../../../base/admission/lanes.ts';
 import type { Log, LogFacts } from '../../../base/log/log.ts';
@@ -23,7 +24,10 @@ export interface KeeperReport {
   readonly totals: Readonly<Partial<Record<KeeperEvent['kind'], number>>>;
 }
 
-export interface MemberThreadCalls extends FileStatePort, Required<Pick<KeeperPorts, 'storeSize'>> {
+export interface MemberThreadCalls
+  extends FileStatePort,
+    ClusterTime,
+    Required<Pick<KeeperPorts, 'storeSize'>> {
   routeTo: MemberStreams['routeTo'];
   members(isLinearizable: boolean): Promise<readonly MemberFacts[]>;
   reaches(member: string): boolean;

@@ -56,7 +56,7 @@ export class EventDelivery {
           { target, events },
         );
       },
-      timeOfDayMs: Date.now,
+      timeOfDayMs: host.time.passedMs,
       sleep: (milliseconds) => delay(milliseconds, undefined, { ref: false }),
     });
     this.addMetrics();

@@ -42,7 +42,7 @@ export const failMessage = attemptAction(async (attempt) => {
     kind: 'fail',
     queue: attempt.queue.id,
     receipt: attempt.receipt,
-    failure: error === undefined ? undefined : { error, wallMs: member.broker.clock.dateMs() },
+    failure: error === undefined ? undefined : { error, wallMs: member.broker.time.nowMs() },
     backoffMs: input.whole('BackoffMs', { min: 0, max: LONG_DELAY_MS_MAX }) ?? 0,
     deadLetters:
       input.text('IsFinal') === 'true'

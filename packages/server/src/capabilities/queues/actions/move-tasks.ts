@@ -39,7 +39,7 @@ export async function startMessageMoveTask(call: ActionCall): Promise<object> {
       ? targets.filter(({ name }) => isPermitted(call, name, 'write')).map(({ id }) => id)
       : undefined,
     perSecond,
-    startedMs: broker.clock.dateMs(),
+    startedMs: broker.time.nowMs(),
     total: counts.sum(source, 'ready'),
     moved: 0,
   };

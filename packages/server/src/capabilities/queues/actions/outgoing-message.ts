@@ -51,7 +51,7 @@ export function readOutgoing(
   const body = Buffer.from(text);
   const attributes = readMessageAttributes(entry);
   const trace = readTraceHeader(entry);
-  const sentMs = member.broker.clock.dateMs();
+  const sentMs = member.broker.time.nowMs();
   return {
     sentMs,
     sender,

@@ -68,7 +68,7 @@ export async function purgeQueue(call: ActionCall): Promise<undefined> {
     await broker.change(name, ({ definition }) => {
       if (isRecent(call, definition.purgedMs ?? 0))
         throw new SqsError('PurgeQueueInProgress', `The queue ${name} can be purged once in 60 seconds.`);
-      return { ...definition, purgedMs: broker.clock.dateMs() };
+      return { ...definition, purgedMs: broker.time.nowMs() };
     });
   const queue = await broker.current(name);
   // A repeated call must not take the messages that were sent since its first attempt.
@@ -123,7 +123,7 @@ function newDefinition(call: ActionCall, { name, attributes, tags }: WantedQueue
   checkQueuePolicy(call, name, attributes);
   // Beside its dead-letter queue, a message moves in one entry. But no queue joins the keys without asking.
   const beside = deadLetterTarget(call, name, attributes)?.definition.groups.find((group) => group !== 0);
-  const nowMs = member.broker.clock.dateMs();
+  const nowMs = member.broker.time.nowMs();
   const groups = groupsAskedFor(tags, isFifoName(name)) ?? [beside ?? emptiestGroup(member)];
   return {
     format: 1,
@@ -152,5 +152,5 @@ function differenceOf({ definition }: DefinedQueue, { attributes, tags }: Wanted
 }
 
 function isRecent({ member }: ActionCall, wallMs: number): boolean {
-  return member.broker.clock.dateMs() - wallMs < COOLDOWN_MS;
+  return Math.abs(member.broker.time.nowMs() - wallMs) < COOLDOWN_MS;
 }

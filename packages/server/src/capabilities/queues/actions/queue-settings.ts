@@ -155,7 +155,7 @@ async function changeAttributes(
     return {
       ...definition,
       attributes: mergeAttributes(definition.attributes, changes),
-      modifiedMs: call.member.broker.clock.dateMs(),
+      modifiedMs: call.member.broker.time.nowMs(),
     };
   });
 }

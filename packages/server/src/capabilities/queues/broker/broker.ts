@@ -31,7 +31,8 @@ import type { OutcomeOf, QueueGroup } from './queue-group.ts';
 import { Receivers } from './receivers.ts';
 import { catchUp, submit } from './service-calls.ts';
 
-export type BrokerHost = CopiesHost & Pick<BasicHost, 'clusterVersion'> & { readonly streams: HostStreams };
+export type BrokerHost = CopiesHost &
+  Pick<BasicHost, 'clusterVersion' | 'time'> & { readonly streams: HostStreams };
 
 /** With the version of the queue from which it was computed. */
 export type QueueAddress = PartAddress & Pick<DefinedQueue, 'version'>;
@@ -39,8 +40,9 @@ export type QueueAddress = PartAddress & Pick<DefinedQueue, 'version'>;
 export class QueueBroker {
   readonly service: CoordinationService;
   readonly directory: QueueDirectory;
-  /** For all dates and timers of queues, which also run in simulated time. */
+  /** For all timers of queues, which also run in simulated time. */
   readonly clock: TimerClock;
+  readonly time: BasicHost['time'];
   readonly groups: GroupCopies;
   readonly router: GroupRouter;
   readonly receivers: Receivers;
@@ -58,6 +60,7 @@ export class QueueBroker {
   constructor(host: BrokerHost, directory: QueueDirectory) {
     this.host = host;
     this.service = host.service;
+    this.time = host.time;
     this.clock = clockOf(host.service);
     this.directory = directory;
     for (const listing of directory.byId.values()) this.count(listing, 1);
@@ -140,7 +143,7 @@ export class QueueBroker {
       name,
       version,
       definition,
-      wallMs: this.clock.dateMs(),
+      wallMs: this.time.nowMs(),
     });
     if (outcome === 'tooManyQueues')
       throw new SqsError('OverLimit', `A cluster has at most ${QUEUES_MAX} queues. Delete some.`);

@@ -56,7 +56,7 @@ export function countParts(
       ...part.counts,
       retrying: part.backingOff.size,
       deadLetters: [...part.deadLetters],
-      oldestAgeMs: oldestAgeMs(part, broker.clock.dateMs()),
+      oldestAgeMs: oldestAgeMs(part, broker.time.nowMs()),
     }));
 }
 

@@ -275,7 +275,7 @@ export class Receivers {
       attempt,
       count,
       hiddenMs,
-      wallMs: clock.dateMs(),
+      wallMs: this.broker.time.nowMs(),
       deadLetters,
     };
     // Only one slow take is undone, so that an overloaded cluster still delivers.

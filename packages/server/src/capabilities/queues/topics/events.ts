@@ -70,7 +70,7 @@ function readEvents({ input, member, sender }: TopicCall, stream: string, isFifo
     return {
       id: Buffer.from(digestOf(stream, sequence), 'latin1').subarray(0, MESSAGE_ID_BYTES),
       sequence,
-      sentMs: member.broker.clock.dateMs(),
+      sentMs: member.broker.time.nowMs(),
       sender,
       groupId: isFifo ? groupIdOf(event.text('Group') || 'default') : undefined,
       deduplicationId: undefined,

@@ -95,7 +95,7 @@ function readDraft(
       'Message',
       `Message too long. With its attributes it has at most ${PUBLISHED_BYTES_MAX} bytes`,
     );
-  const sentMs = member.broker.clock.dateMs();
+  const sentMs = member.broker.time.nowMs();
   const priority = priorityOf(attributes);
   return { sentMs, sender, traceHeader, subject, attributes, body, priority, ...idsIn(entry, topic, body) };
 }

@@ -4,6 +4,7 @@
  */
 
 import type { Socket } from 'node:net';
+import type { ClusterTime } from '@synod/coordination/state/cluster-time.ts';
 import type { ConnectedSession } from '@synod/coordination/tree/session-connection.ts';
 import { NO_SESSION, type ZkIdentity, type ZkSessionId } from '@synod/coordination/tree/znode.ts';
 import type { TurnFlusher } from '@synod/network/http2/connection-output.ts';
@@ -57,6 +58,7 @@ export interface ClientConnectionHost {
   readonly tree: TreeAccess;
   readonly watches: WatchTable<Requester>;
   readonly settings: ZooKeeperSettings;
+  readonly time: ClusterTime;
   readonly users: LoginUsers;
   readonly audit: Audit | undefined;
   readonly admission: Admission;
@@ -326,6 +328,7 @@ export class ClientConnection implements Requester {
       tree,
       watches,
       settings,
+      time: this.host.time,
       requester: this,
       attachment: connected?.attachment,
       zxid,

@@ -1,6 +1,7 @@
 /** Carries out the requests of one client with a session, in their order, and writes the answers. */
 
 import { assert } from '@synod/consensus';
+import type { ClusterTime } from '@synod/coordination/state/cluster-time.ts';
 import {
   singleWrite,
   type TreeCommand,
@@ -57,6 +58,7 @@ export interface RequestHandlerOptions {
   readonly writes: TreeRequests;
   readonly watches: WatchTable<Requester>;
   readonly settings: ZooKeeperSettings;
+  readonly time: ClusterTime;
   readonly requester: Requester;
   /** The attachment of the session that this connection has. Undefined: there is no leader, and the client may only read. */
   readonly attachment: number | undefined;
@@ -361,7 +363,7 @@ export class RequestHandler {
     return {
       session: requester.session,
       attachment,
-      timeMs: Date.now(),
+      timeMs: this.options.time.nowMs(),
       identities: requester.identities,
       enforcesQuotas: settings.enforcesQuotas,
     };

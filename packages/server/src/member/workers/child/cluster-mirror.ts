@@ -2,6 +2,7 @@
  * Group 0 as a worker sees it. The member sends the rows of a few small modules, so a put costs a worker nothing. Commands and
  * linearizable reads go to the member, whose answer comes after the rows that it implies.
  */
+
 import { assert, type MemberId, type ReadBarrierFailure } from '@synod/consensus';
 import {
   BASE_MODULES,
@@ -15,6 +16,7 @@ import {
   StateModules,
 } from '@synod/coordination';
 import { MemoryBackend } from '@synod/coordination/backend/memory-backend.ts';
+import { refined } from '@synod/coordination/control/cluster-clock.ts';
 import { READ_ERRORS } from '@synod/coordination/service/measured-reads.ts';
 import { VoterReports } from '@synod/coordination/service/placement/voter-reports.ts';
 import type {
@@ -22,7 +24,9 @@ import type {
   CoordinationService,
   ServiceFailure,
 } from '@synod/coordination/service/service-api.ts';
+import type { ClusterTime } from '@synod/coordination/state/cluster-time.ts';
 import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
+import { NODE_RUNTIME } from '../../../base/runtime/runtime.ts';
 import type { ClusterAccess } from '../../../engine/groups/group-surroundings.ts';
 import type { RemoteCalls } from '../../../engine/threads/call-channel.ts';
 import { MIRRORED_MODULES, type MirroredRow, type ParentCalls, type ParentFacts } from '../worker-calls.ts';
@@ -42,6 +46,10 @@ export class ClusterMirror implements ClusterAccess {
   readonly voterReports: VoterReports;
   readonly replica = { read: (done: (failure: ReadBarrierFailure | undefined) => void) => this.read(done) };
   facts: ParentFacts;
+  readonly time: ClusterTime = {
+    nowMs: () => refined(this.facts.time.nowMs, NODE_RUNTIME),
+    passedMs: () => refined(this.facts.time.passedMs, NODE_RUNTIME),
+  };
   private readonly parts: ClusterMirrorParts;
   private readonly backend = new MemoryBackend();
   /** The tables that have changed since their modules were loaded. */

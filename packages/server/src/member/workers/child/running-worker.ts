@@ -120,7 +120,7 @@ export class RunningWorker {
       groupSurroundings({
         ...owner,
         cluster,
-        settings: { ...settings, isMemoryFull: () => cluster.facts.isMemoryFull },
+        settings: { ...settings, time: cluster.time, isMemoryFull: () => cluster.facts.isMemoryFull },
         peers,
         log,
         disk,
@@ -282,6 +282,7 @@ export class RunningWorker {
       config,
       process: 'worker',
       service,
+      time: cluster.time,
       follow: follower(service, this.stopped.signal),
       clusterVersion: () => machine.clusterVersion,
       serving: this.serving.promise,

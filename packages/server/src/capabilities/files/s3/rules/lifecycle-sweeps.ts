@@ -45,7 +45,10 @@ export class LifecycleSweeps {
     this.isSweeping = true;
     for (const bucket of this.waiting) {
       this.waiting.delete(bucket);
-      await sweepBucket(this.host.files, bucket, Date.now()).catch((error) => this.failed(error));
+      await this.host
+        .passedMs()
+        .then((passedMs) => sweepBucket(this.host.files, bucket, passedMs))
+        .catch((error) => this.failed(error));
     }
     this.isSweeping = false;
   }
