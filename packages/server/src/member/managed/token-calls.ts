@@ -39,11 +39,11 @@ export async function createToken(
   if (missing !== undefined)
     refuse(`the role ${JSON.stringify(missing)} does not exist: add it with \`synod role add\``);
   for (const { id, expiresMs, agentCount } of await listTokens(host))
-    if (agentCount === 0 && expiresMs + EXPIRED_TOKEN_KEPT_MS < Date.now())
+    if (agentCount === 0 && expiresMs + EXPIRED_TOKEN_KEPT_MS < host.time.passedMs())
       await changeSetup(host, { module: 'setup', kind: 'revokeToken', id }, caller);
   const id = randomBytes(ID_BYTES).toString('hex');
   const secret = randomBytes(TOKEN_SECRET_BYTES).toString('hex');
-  const expiresMs = Math.ceil(Date.now() + ttlMs);
+  const expiresMs = Math.ceil(host.time.nowMs() + ttlMs);
   const pin = answered(
     await read(service, setupModule, false, ({ setup }) => pinOf(setup!.clients.trusted[0]!)),
   );
@@ -80,7 +80,7 @@ export async function revokeToken(
     refuse('there is no such token: see `synod token list`');
   const command: SetupCommand =
     keepsAgents && token.role === 'agent'
-      ? { module: 'setup', kind: 'expireToken', id, expiresMs: Date.now() }
+      ? { module: 'setup', kind: 'expireToken', id, expiresMs: host.time.nowMs() }
       : { module: 'setup', kind: 'revokeToken', id };
   await changeSetup(host, command, caller);
   return token;

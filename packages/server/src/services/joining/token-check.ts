@@ -24,7 +24,7 @@ export function isRetired({ pin }: Pick<StoredToken, 'pin'>, { clients }: Cluste
 
 /** Sees every revocation that was acknowledged before (MC2). Resolves to the roles of an agent. Rejects with OwnCallError. */
 export async function admitByToken(
-  { service }: Pick<Host, 'service'>,
+  { service, time }: Pick<Host, 'service' | 'time'>,
   call: OwnCall,
   role: TokenRole,
 ): Promise<{ readonly roles: readonly string[] }> {
@@ -36,7 +36,7 @@ export async function admitByToken(
   if (token?.secretHash !== hashOfSecret(secret))
     throw refusal(`the token was revoked, or the cluster no longer knows it. ${newTokenAdvice(role)}`);
   if (token.role !== role) throw refusal(wrongRoleText(token.role, role));
-  if (token.expiresMs <= Date.now())
+  if (token.expiresMs <= time.nowMs())
     throw refusal(`the token expired at ${new Date(token.expiresMs).toISOString()}. ${newTokenAdvice(role)}`);
   if (isRetired(token, setup!))
     throw refusal(`the authority of the token is retired. ${newTokenAdvice(role)}`);
