@@ -27,6 +27,7 @@ const BODIES: Readonly<Record<string, string>> = {
   ...Object.fromEntries(Object.entries(GUARDS).map(([name, body]) => [`PUT bucket ${name}`, body])),
   'PUT bucket accelerate': '<AccelerateConfiguration/>',
   'PUT bucket logging': '<BucketLoggingStatus/>',
+  'PUT bucket encryption': '<ServerSideEncryptionConfiguration><Rule/></ServerSideEncryptionConfiguration>',
   'PUT bucket requestPayment': '<RequestPaymentConfiguration/>',
   'PUT bucket notification': '<NotificationConfiguration/>',
   'PUT bucket versioning': '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>',

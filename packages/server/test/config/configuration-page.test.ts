@@ -95,6 +95,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'dns-only-passing',
       'dns-enable-truncate',
       'dns-udp-answer-limit',
+      'encrypted-at-rest',
       'dns-a-record-limit',
       'dns-recursors',
       'dns-node-ttl',

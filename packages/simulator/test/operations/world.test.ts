@@ -11,7 +11,7 @@ testWorld({
     'stuck-leader-stays': 15,
     'health-trusts-heartbeats': 13,
     'without-sees-group-0-only': 125,
-    'one-clock-suffices': 6,
+    'one-clock-suffices': 2,
     'zones-of-group-0-only': 9,
     'spares-take-majority': 11,
     'removes-unasked': 6,

@@ -2,7 +2,7 @@
 
 import { type FlagReader, works } from '../../base/flags/flag-table.ts';
 import { booleanOf, countOf, invalid, listOf, optionalUrlsOf } from '../../base/flags/flag-values.ts';
-import type { Configured } from '../../host/contract/capability.ts';
+import type { ConfigureContext, Configured } from '../../host/contract/capability.ts';
 import type { FileSettings } from './doors/door-config.ts';
 
 export const FILE_FLAGS = {
@@ -24,7 +24,10 @@ export const FILE_FLAGS = {
 
 type Values = FlagReader<typeof FILE_FLAGS>;
 
-export function configureFiles(values: Values): Configured<FileSettings> {
+export function configureFiles(
+  values: Values,
+  { isEncryptedAtRest }: ConfigureContext,
+): Configured<FileSettings> {
   const s3Urls = optionalUrlsOf(values.of('listen-s3-urls'));
   const webdavUrls = optionalUrlsOf(values.of('listen-webdav-urls'));
   const urls = [...s3Urls, ...webdavUrls];
@@ -41,6 +44,7 @@ export function configureFiles(values: Values): Configured<FileSettings> {
     s3Urls,
     webdavUrls,
     region: region.text,
+    isEncryptedAtRest,
     domains,
     allowsAnonymous: booleanOf(values.of('files-allow-anonymous')),
     reserveBytes: countOf(values.of('files-reserve-bytes'), 0),

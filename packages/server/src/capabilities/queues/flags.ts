@@ -3,7 +3,7 @@
 import { QUEUE_GROUPS_MAX } from '@synod/coordination/queues/limits.ts';
 import { type FlagReader, works } from '../../base/flags/flag-table.ts';
 import { booleanOf, countOf, invalid, optionalUrlsOf } from '../../base/flags/flag-values.ts';
-import type { Configured } from '../../host/contract/capability.ts';
+import type { ConfigureContext, Configured } from '../../host/contract/capability.ts';
 import type { SqsSettings } from './model/settings.ts';
 
 export const QUEUE_FLAGS = {
@@ -31,7 +31,10 @@ export const QUEUE_FLAGS = {
 type Values = FlagReader<typeof QUEUE_FLAGS>;
 
 /** Queues are never off: any member may become a host of their groups. */
-export function configureQueues(values: Values): Configured<SqsSettings> {
+export function configureQueues(
+  values: Values,
+  { isEncryptedAtRest }: ConfigureContext,
+): Configured<SqsSettings> {
   const listenUrls = optionalUrlsOf(values.of('listen-sqs-urls'));
   const region = values.of('sqs-region');
   if (!/^[\w-]{1,64}$/.test(region.text)) invalid(region, 'it must be a name such as eu-west-1');
@@ -41,6 +44,7 @@ export function configureQueues(values: Values): Configured<SqsSettings> {
   const settings = {
     listenUrls,
     region: region.text,
+    isEncryptedAtRest,
     account: account.text,
     groups: countOf(values.of('queue-groups'), 1, QUEUE_GROUPS_MAX),
     allowsUnsigned: booleanOf(values.of('sqs-allow-unsigned')),

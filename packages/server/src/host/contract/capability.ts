@@ -80,6 +80,8 @@ export interface ConfigureContext {
   readonly workingDirectory: string;
   readonly electionTimeoutMs: number;
   readonly requestBytesMax: number;
+  /** The operator has declared that the volumes are encrypted. */
+  readonly isEncryptedAtRest: boolean;
   readonly warn: (message: string) => void;
 }
 

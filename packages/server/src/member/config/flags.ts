@@ -26,6 +26,11 @@ export const FLAGS = {
     '',
     'addresses for HTTP/1.1 only; if given, listen-client-urls serve gRPC only',
   ),
+  'encrypted-at-rest': works(
+    'boolean',
+    'false',
+    'declare that the volumes are encrypted, so that clients may ask for server-side encryption',
+  ),
   'access-key-file': works(
     'string',
     '',

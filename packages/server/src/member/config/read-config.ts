@@ -195,7 +195,12 @@ function memberConfig(
   };
 }
 
-function configureCapabilities(offered: readonly Capability[], values: Values, context: ConfigureContext) {
+function configureCapabilities(
+  offered: readonly Capability[],
+  values: Values,
+  given: Omit<ConfigureContext, 'isEncryptedAtRest'>,
+) {
+  const context = { ...given, isEncryptedAtRest: booleanOf(values.of('encrypted-at-rest')) };
   const all = offered.map((capability) => ({ ...capability, ...capability.configure(values, context) }));
   const unserved = values.hasText('observe')
     ? all.filter(({ isServedByObservers }) => !isServedByObservers)
@@ -208,6 +213,7 @@ function configureCapabilities(offered: readonly Capability[], values: Values, c
   const on = all.filter((one) => one.settings !== undefined && !unserved.includes(one));
   const forClients = [
     'max-request-bytes',
+    'encrypted-at-rest',
     'max-txn-ops',
     ...on.flatMap(({ sharedFlags = [] }) => sharedFlags),
   ];

@@ -13,6 +13,8 @@ export interface FileSettings {
   readonly allowsAnonymous: boolean;
   /** The room that blobs leave free on the disk. */
   readonly reserveBytes: number;
+  /** `--encrypted-at-rest`. */
+  readonly isEncryptedAtRest?: boolean;
 }
 
 /** With what the thread needs of the member's configuration. */

@@ -21,6 +21,7 @@ export const ATTRIBUTE = {
   partsAlgorithm: 'sum-of-parts',
   /** Of a bucket, each in S3's XML. */
   cors: 'cors',
+  encryption: 'encryption',
   lifecycle: 'lifecycle',
   notification: 'notification',
   publicAccessBlock: 'public-access-block',

@@ -1,4 +1,5 @@
 /** One S3 request from its head to its answer: web page, signature, operation, rights. */
+
 import { randomUUID } from 'node:crypto';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { ATTRIBUTE } from '../exchange/attribute-names.ts';
@@ -7,6 +8,7 @@ import type { Door, DoorExchange } from '../exchange/door-exchange.ts';
 import { DoorRefusal } from '../exchange/door-refusal.ts';
 import { parseXml } from '../exchange/xml-reader.ts';
 import { toXml, XML_DECLARATION, XML_HEADERS } from '../exchange/xml-writer.ts';
+import { ENCRYPTION_HEADER, settleEncryption } from './operations/encryption.ts';
 import { postObject } from './operations/form-uploads.ts';
 import { answerProbe } from './operations/health-probes.ts';
 import { findOperation, operationOf } from './operations/operation-list.ts';
@@ -66,6 +68,7 @@ export class S3Door implements Door {
     if (!operation.readsPast) requirePresent(request.place);
     if (operation.right !== 'own') await signer.visitor.require(operation.right, request.place);
     refuseUnsupportedHeaders(request);
+    settleEncryption(this.parts, request);
     const files = exchange.paced(this.parts.files);
     await operation.run({ ...this.parts, files, ...signer, request, exchange, place: request.place });
   }
@@ -90,6 +93,7 @@ export class S3Door implements Door {
 
   refuse(exchange: DoorExchange, thrown: unknown): void {
     const { status } = s3ErrorOf(thrown);
+    if (!exchange.response.headersSent) exchange.response.removeHeader(ENCRYPTION_HEADER);
     const fields = {
       ...errorElements(thrown, this.requests.get(exchange)),
       Resource: exchange.sentPath,

@@ -92,7 +92,7 @@ async function highestKnownId({ groups, router }: QueueBroker, definition: Queue
   return Math.max(...ids.map((id) => id ?? 0));
 }
 
-function readWanted({ input }: ActionCall): WantedQueue {
+function readWanted({ input, member }: ActionCall): WantedQueue {
   const name = input.text('QueueName');
   if (name === undefined) throw missing('QueueName');
   const given = input.textPairs('Attributes');
@@ -100,7 +100,7 @@ function readWanted({ input }: ActionCall): WantedQueue {
   checkQueueName(name, isFifo);
   const tags = Object.fromEntries([...input.textPairs('tags'), ...input.textPairs('Tags')]);
   checkTags(tags);
-  return { name, attributes: readAttributes(given, isFifo), tags };
+  return { name, attributes: readAttributes(given, isFifo, member.settings.isEncryptedAtRest), tags };
 }
 
 /** The SDK's sender may start before its worker. It chooses no settings then. */
@@ -131,7 +131,10 @@ function newDefinition(call: ActionCall, { name, attributes, tags }: WantedQueue
     deduplicatesByGroup: attributes.DeduplicationScope === 'messageGroup',
     createdMs: nowMs,
     modifiedMs: nowMs,
-    attributes: mergeAttributes(initialAttributes(isFifoName(name)), attributes),
+    attributes: mergeAttributes(
+      initialAttributes(isFifoName(name), member.settings.isEncryptedAtRest),
+      attributes,
+    ),
     tags,
     tasks: [],
   };

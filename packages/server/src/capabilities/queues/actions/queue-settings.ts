@@ -46,6 +46,8 @@ export async function getQueueAttributes(call: ActionCall): Promise<object> {
     CreatedTimestamp: Math.floor(createdMs / 1000),
     LastModifiedTimestamp: Math.floor(modifiedMs / 1000),
     ...attributes,
+    // The operator may have withdrawn the declaration.
+    ...(!settings.isEncryptedAtRest && { SqsManagedSseEnabled: 'false' }),
   };
   const names = call.input.texts('AttributeNames');
   for (const name of names) if (name !== 'All' && !Object.hasOwn(all, name)) ruleOf(name, queue.isFifo);
@@ -149,7 +151,7 @@ async function changeAttributes(
 ): Promise<undefined> {
   await call.member.broker.change(permittedName(call, 'readwrite'), (queue) => {
     const { name, isFifo, definition } = queue;
-    const changes = readAttributes(changesOf(queue), isFifo);
+    const changes = readAttributes(changesOf(queue), isFifo, call.member.settings.isEncryptedAtRest);
     deadLetterTarget(call, name, changes);
     checkQueuePolicy(call, name, changes);
     return {

@@ -1,4 +1,5 @@
 /** The attributes that clients may set on a queue: their defaults, their checks, and the one spelling in which each is kept. */
+import { ENCRYPTION_ADVICE } from '../../../host/encryption-advice.ts';
 import { parseJsonDocument, withoutByteOrderMark } from '../../../host/json-input.ts';
 import { statementsOf } from './access-policy.ts';
 import {
@@ -43,32 +44,36 @@ const RULES = {
     initial: 'perQueue',
     isForFifo: true,
   },
-  KmsMasterKeyId: { read: (value, name) => value && refuseEncryption(name) },
+  KmsMasterKeyId: { read: (value, name) => value && refuseKms(name) },
   // Checked and then dropped: it has no meaning without a key, and tools send it anyway.
   KmsDataKeyReusePeriodSeconds: { read: (value, name) => whole(KEY_REUSE_SECONDS)(value, name) && '' },
-  SqsManagedSseEnabled: {
-    read: (value, name) => (BOOLEAN(value, name) === 'true' ? refuseEncryption(name) : 'false'),
-    initial: 'false',
-  },
+  SqsManagedSseEnabled: { read: BOOLEAN },
 } as const satisfies Record<string, AttributeRule>;
 
 export type QueueAttributes = { readonly [Name in keyof typeof RULES]?: string };
 
 const RULE_BY_NAME: ReadonlyMap<string, AttributeRule> = new Map(Object.entries(RULES));
 
-export function initialAttributes(isFifo: boolean): QueueAttributes {
-  return Object.fromEntries(
+export function initialAttributes(isFifo: boolean, isEncryptedAtRest = false): QueueAttributes {
+  const initial = Object.fromEntries(
     [...RULE_BY_NAME]
       .filter(([, rule]) => isFifo || !rule.isForFifo)
       .map(([name, rule]) => [name, rule.initial ?? '']),
   );
+  return { ...initial, SqsManagedSseEnabled: String(isEncryptedAtRest) };
 }
 
 export function readAttributes(
   given: readonly (readonly [string, string])[],
   isFifo: boolean,
+  isEncryptedAtRest = false,
 ): QueueAttributes {
-  return Object.fromEntries(given.map(([name, value]) => [name, ruleOf(name, isFifo).read(value, name)]));
+  const read: QueueAttributes = Object.fromEntries(
+    given.map(([name, value]) => [name, ruleOf(name, isFifo).read(value, name)]),
+  );
+  if (read.SqsManagedSseEnabled === 'true' && !isEncryptedAtRest)
+    throw new SqsError('UnsupportedOperation', `SqsManagedSseEnabled cannot be true. ${ENCRYPTION_ADVICE}`);
+  return read;
 }
 
 export function mergeAttributes(present: QueueAttributes, changes: QueueAttributes): QueueAttributes {
@@ -175,10 +180,10 @@ function choice(...words: readonly string[]): AttributeRule['read'] {
   };
 }
 
-function refuseEncryption(name: string): never {
+function refuseKms(name: string): never {
   throw new SqsError(
     'UnsupportedOperation',
-    `Synod does not encrypt messages. Leave ${name} out, and use an encrypted disk.`,
+    `Synod does not encrypt with keys of KMS. Leave ${name} out, and use SqsManagedSseEnabled.`,
   );
 }
 

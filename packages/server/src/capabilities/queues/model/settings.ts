@@ -11,6 +11,8 @@ export interface SqsSettings {
   /** Whether other machines are served while the cluster has no access keys and no authentication. */
   readonly allowsUnsigned: boolean;
   readonly hasCooldowns: boolean;
+  /** `--encrypted-at-rest`. */
+  readonly isEncryptedAtRest?: boolean;
   /** Whether the metrics, which anybody may read, name queues although authentication is on. */
   readonly publishesNames: boolean;
 }

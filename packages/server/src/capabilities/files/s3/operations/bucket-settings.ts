@@ -6,7 +6,14 @@ import { readLifecycleRules } from '../rules/lifecycle-rules.ts';
 import { notImplemented, S3Error, type S3ErrorCode } from '../wire/s3-error.ts';
 import { documentOf, type S3Call, type S3Handler } from './s3-call.ts';
 
-type SettingName = 'cors' | 'lifecycle' | 'tags' | 'policy' | 'publicAccessBlock' | 'ownershipControls';
+type SettingName =
+  | 'cors'
+  | 'encryption'
+  | 'lifecycle'
+  | 'tags'
+  | 'policy'
+  | 'publicAccessBlock'
+  | 'ownershipControls';
 
 const STATUSES = { off: undefined, enabled: 'Enabled', suspended: 'Suspended' } as const;
 

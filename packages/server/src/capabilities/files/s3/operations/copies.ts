@@ -1,4 +1,5 @@
 /** Copies and renames. Neither moves data. */
+
 import type { FileTarget } from '@synod/coordination/files/model/file-changes.ts';
 import type { FileLookup } from '@synod/coordination/files/model/file-questions.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
@@ -13,6 +14,7 @@ import { headerAttributes, storageClassAttributes, tagAttributes } from '../wire
 import { S3Error } from '../wire/s3-error.ts';
 import { placeOfPath, type S3Request } from '../wire/s3-request.ts';
 import { aclAttributes } from './access-settings.ts';
+import { ENCRYPTION_HEADER } from './encryption.ts';
 import { findObject, lastModified, type S3Call, versionHeader } from './s3-call.ts';
 
 export interface CopySource {
@@ -34,6 +36,7 @@ export function copyObject(call: S3Call): Promise<void> {
       isOntoItself &&
       !replaces(request, 'metadata') &&
       !request.headers.has('x-amz-storage-class') &&
+      !request.headers.has(ENCRYPTION_HEADER) &&
       !request.headers.has('x-amz-checksum-algorithm')
     )
       throw new S3Error(

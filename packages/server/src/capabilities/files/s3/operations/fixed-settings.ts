@@ -8,7 +8,6 @@ export const FIXED_SETTINGS: Readonly<Record<string, S3Handler>> = {
   accelerate: answer('AccelerateConfiguration'),
   logging: answer('BucketLoggingStatus'),
   requestPayment: answer('RequestPaymentConfiguration', { Payer: 'BucketOwner' }),
-  encryption: missing('ServerSideEncryptionConfigurationNotFoundError'),
   'object-lock': missing('ObjectLockConfigurationNotFoundError'),
   replication: missing('ReplicationConfigurationNotFoundError'),
   website: missing('NoSuchWebsiteConfiguration'),
@@ -21,7 +20,7 @@ export const FIXED_CHANGES: Readonly<Record<string, S3Handler>> = {
   requestPayment: acceptOnly('RequestPaymentConfiguration', { Payer: 'BucketOwner' }),
 };
 
-export const NEVER_SET = ['encryption', 'replication', 'website'];
+export const NEVER_SET = ['replication', 'website'];
 
 export async function deleteNeverSet(call: S3Call): Promise<void> {
   await call.files.ask('bucket', call.place);

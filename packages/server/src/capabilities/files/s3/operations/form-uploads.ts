@@ -1,4 +1,5 @@
 /** POST object: an upload from an HTML form, whose signature and headers are fields of the body. */
+
 import type { FileAttributes, FilePlace, StoredFile } from '@synod/coordination/files/model/file-values.ts';
 import { ATTRIBUTE } from '../../exchange/attribute-names.ts';
 import { requirePresent } from '../../exchange/bucket-view.ts';
@@ -22,6 +23,7 @@ import { S3Error } from '../wire/s3-error.ts';
 import { headerValueOf, placeOfPath, type S3Request } from '../wire/s3-request.ts';
 import type { S3Signer } from '../wire/s3-signer.ts';
 import { aclAttributes } from './access-settings.ts';
+import { settleEncryption } from './encryption.ts';
 import { type S3Call, type S3Parts, versionHeader } from './s3-call.ts';
 
 type Fields = ReadonlyMap<string, string>;
@@ -56,6 +58,7 @@ async function storeForm(call: S3Call, form: FormBody): Promise<void> {
   await call.visitor.require('write', target);
   adoptFields(request, fields);
   refuseUnsupportedHeaders(request);
+  settleEncryption(call, request);
   const attributes = {
     ...headerAttributes(request),
     ...tagAttributes(request),

@@ -1,4 +1,5 @@
 /** All operations of S3 that Synod has: how a request selects one, and the right that it needs. */
+
 import type { FileRight } from '../../access/file-rights.ts';
 import { notImplemented, S3Error } from '../wire/s3-error.ts';
 import type { S3Request } from '../wire/s3-request.ts';
@@ -7,6 +8,7 @@ import * as settings from './bucket-settings.ts';
 import * as buckets from './buckets.ts';
 import * as copies from './copies.ts';
 import * as deletions from './deletions.ts';
+import { getEncryption, putEncryption } from './encryption.ts';
 import { deleteNeverSet, FIXED_CHANGES, FIXED_SETTINGS, NEVER_SET } from './fixed-settings.ts';
 import * as listings from './listings.ts';
 import * as notifications from './notifications.ts';
@@ -51,6 +53,9 @@ const ROWS: readonly Row[] = [
   ['GET bucket cors', 'GetBucketCors', 'readAll', settings.getCors],
   ['PUT bucket cors', 'PutBucketCors', 'writeAll', settings.putCors],
   ['DELETE bucket cors', 'DeleteBucketCors', 'writeAll', settings.deleteSetting('cors')],
+  ['GET bucket encryption', 'GetBucketEncryption', 'see', getEncryption],
+  ['PUT bucket encryption', 'PutBucketEncryption', 'writeAll', putEncryption],
+  ['DELETE bucket encryption', 'DeleteBucketEncryption', 'writeAll', settings.deleteSetting('encryption')],
   ['GET bucket lifecycle', 'GetBucketLifecycleConfiguration', 'readAll', settings.getLifecycle],
   ['PUT bucket lifecycle', 'PutBucketLifecycleConfiguration', 'writeAll', settings.putLifecycle],
   ['DELETE bucket lifecycle', 'DeleteBucketLifecycle', 'writeAll', settings.deleteSetting('lifecycle')],

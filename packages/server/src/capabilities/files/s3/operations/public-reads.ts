@@ -1,10 +1,12 @@
 /** Answers a request that has no signature or no right, if what it reads is public. */
+
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import type { DoorVisitor } from '../../access/admission.ts';
 import { PublicAccess } from '../rules/public-access.ts';
 import { S3Error } from '../wire/s3-error.ts';
 import type { S3Request } from '../wire/s3-request.ts';
 import { PLAIN_BODY } from '../wire/s3-signer.ts';
+import { settleEncryption } from './encryption.ts';
 import { sendObject } from './objects.ts';
 import { findOperation } from './operation-list.ts';
 import type { S3Call, S3Parts } from './s3-call.ts';
@@ -49,6 +51,7 @@ export async function answerPublicly(parts: S3Parts, request: S3Request): Promis
   // Otherwise anybody could make a link that shows an uploaded text as a page.
   if (!request.isSigned && [...request.query.keys()].some((name) => name.startsWith('response-')))
     throw new S3Error('InvalidRequest', 'The parameters response-… need a signed request.');
+  settleEncryption(parts, request);
   await sendObject(call, { file, bucket });
   return true;
 }

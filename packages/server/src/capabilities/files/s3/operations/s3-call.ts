@@ -32,6 +32,7 @@ export interface S3Parts {
   readonly member: RemoteCalls<S3MemberCalls>;
   readonly settings: {
     readonly region: string;
+    readonly isEncryptedAtRest?: boolean;
     readonly domains: readonly string[];
     readonly passphrases: readonly string[];
   };

@@ -38,7 +38,7 @@ const STORAGE_CLASSES = [
 ];
 const CANNED_ACLS = ['private', 'public-read', 'bucket-owner-full-control', 'bucket-owner-read'];
 const UNSUPPORTED_HEADER =
-  /^x-amz-((copy-source-)?server-side-encryption|object-lock-|write-offset-bytes|if-match-)/;
+  /^x-amz-((copy-source-)?server-side-encryption-(?!bucket-key-enabled)|object-lock-|write-offset-bytes|if-match-)/;
 
 export function headerAttributes(request: S3Request): FileAttributes {
   const stored = new Map(
@@ -111,7 +111,7 @@ export function storedTags(attributes: FileAttributes): URLSearchParams {
   return new URLSearchParams(attributes[ATTRIBUTE.tags]);
 }
 
-/** A client that asks for encryption, retention or other ACLs must not believe that it has them. */
+/** A client that asks for its own keys, retention or other ACLs must not believe that it has them. */
 export function refuseUnsupportedHeaders({ headers }: S3Request): void {
   for (const [name, value] of headers) {
     if (value === '') continue;
