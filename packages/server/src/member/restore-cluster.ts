@@ -1,17 +1,21 @@
 /** Creates a member's data directory from a backup of the whole cluster (docs/internals/spec/backup.md). */
 
 import { hash } from 'node:crypto';
+import { latin1Decode } from '@synod/consensus';
 import {
   BASE_MODULES,
   type BackupFacts,
   BackupImage,
   type GroupRecord,
+  placementsModule,
   putGroupRecord,
   SHIPPED_MODULES,
+  type StateModule,
   StateModules,
   UNCHANGED_REVISION,
 } from '@synod/coordination';
-import { namespaceOfGroup } from '@synod/coordination/namespaces/namespaces-module.ts';
+import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
+import { namespaceOfGroup, namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { groupDirectory, isGroupName } from '../engine/groups/group-directory.ts';
 import type { RestoredPart, RestoreSite, RowRewrite, RowSink } from '../host/contract/backup.ts';
@@ -21,21 +25,35 @@ import type { BackupManifest, StoredPart } from '../services/backup/repository/m
 import type { BackupRepository } from '../services/backup/repository/repository.ts';
 import { NAMESPACES, restoreNamespaces } from '../services/namespaces/namespace-backup.ts';
 import { createDataDirectory, fillStore, type RestoredMember } from './restore-backup.ts';
+import { type ChoiceFlags, RestoreChoice } from './restore-choice.ts';
 import { beginGroupJournal, fillGroupStore } from './restore-group.ts';
 
 export interface ClusterRestoration extends RestoredMember {
   readonly capabilities: readonly Capability[];
   readonly repository: BackupRepository;
   readonly manifest: BackupManifest;
+  readonly choice?: ChoiceFlags;
+}
+
+export interface RestoredCluster extends BackupFacts {
+  readonly parts: readonly StoredPart[];
+  /** Capabilities and namespaces. */
+  readonly leftOut: readonly string[];
 }
 
 /** Leaves nothing behind if it fails. @throws BackupProblem, StartFailure */
-export async function restoreCluster(given: ClusterRestoration): Promise<BackupFacts> {
+export async function restoreCluster(given: ClusterRestoration): Promise<RestoredCluster> {
   const { repository, manifest, progress, interrupted } = given;
+  const [main, ...all] = manifest.parts;
+  const choice = new RestoreChoice(given.capabilities, all, given.choice ?? {});
+  const others = all.filter((part) => choice.keepsPart(part));
+  const parts = [main!, ...others];
+  const totalBytes = parts.reduce((sum, part) => sum + part.bytes, 0);
   const [broken] = repository.brokenPacks(manifest, await repository.packSizes());
-  if (broken !== undefined) throw broken;
-  // Members that were restored from different backups must never meet (B6).
-  const clusterId = hash('sha256', given.cluster.clusterId + manifest.id).slice(0, 16);
+  // The pack may be one that only the left-out parts need. Otherwise reading finds it.
+  if (broken !== undefined && others.length === all.length) throw broken;
+  // Members that were restored from different backups, or from different parts of one, must never meet (B6).
+  const clusterId = hash('sha256', given.cluster.clusterId + manifest.id + choice.mark).slice(0, 16);
   const member = { ...given, cluster: { ...given.cluster, clusterId } };
   let bytes = 0;
   const restored = (part: StoredPart): RestoredPart => ({
@@ -44,32 +62,47 @@ export async function restoreCluster(given: ClusterRestoration): Promise<BackupF
       for await (const piece of repository.read(part)) {
         if (interrupted.aborted) throw new BackupProblem('interrupted');
         bytes += piece.length;
-        progress(bytes / manifest.bytes);
+        progress(bytes / totalBytes);
         yield piece;
       }
     },
   });
-  const [main, ...others] = manifest.parts;
-  const owners = [...given.capabilities, { name: NAMESPACES, restore: restoreNamespaces }];
+  const owners: Pick<Capability, 'name' | 'restore' | 'leaveOut'>[] = [
+    ...given.capabilities,
+    { name: NAMESPACES, restore: restoreNamespaces },
+  ];
   const unknown = others.find((part) => !owners.some(({ name }) => name === part.capability));
   if (unknown !== undefined)
     throw new BackupProblem(`the backup has ${unknown.name}, which needs a newer Synod`);
-  return await createDataDirectory(member, `the backup ${manifest.id}`, async (directory, { backend }) => {
-    const changes: MainChanges = { groups: [], rewrites: [] };
-    const site = siteIn(directory, member, changes);
-    for (const { name, restore } of owners)
-      await restore?.(others.filter(({ capability }) => capability === name).map(restored), site);
-    return await fillStore(backend, restored(main!).read(), (store) => {
-      for (const group of changes.groups) putGroupRecord(store, group);
-      return imageInto(store, changes.rewrites, SHIPPED_MODULES, member.change);
-    });
-  });
+  const facts = await createDataDirectory(
+    member,
+    `the backup ${manifest.id}`,
+    async (directory, { backend }) => {
+      const changes: MainChanges = { groups: [], rewrites: [], dropped: [] };
+      const site = siteIn(directory, member, changes);
+      for (const { name, restore, leaveOut } of owners)
+        if (choice.leftOut.includes(name)) await leaveOut?.(site);
+        else await restore?.(others.filter(({ capability }) => capability === name).map(restored), site);
+      site.dropFromMain([namespacesModule, placementsModule], (key) => {
+        const name = latin1Decode(key);
+        return namespaceOfGroup(name) !== undefined && !choice.keepsPart({ capability: NAMESPACES, name });
+      });
+      // Watchers must learn that the history is gone.
+      const marksCompacted = member.change.marksCompacted || changes.dropped.includes(keyspaceModule);
+      return await fillStore(backend, restored(main!).read(), (store) => {
+        for (const group of changes.groups) putGroupRecord(store, group);
+        return imageInto(store, changes.rewrites, SHIPPED_MODULES, { ...member.change, marksCompacted });
+      });
+    },
+  );
+  return { ...facts, parts, leftOut: choice.leftOut };
 }
 
 /** What the capabilities have asked of group 0, which is restored last. */
 interface MainChanges {
   readonly groups: GroupRecord[];
   readonly rewrites: RowRewrite[];
+  readonly dropped: StateModule[];
 }
 
 function imageInto(
@@ -93,7 +126,7 @@ function imageInto(
 function siteIn(
   dataDirectory: string,
   member: RestoredMember,
-  { groups, rewrites }: MainChanges,
+  { groups, rewrites, dropped }: MainChanges,
 ): RestoreSite {
   const { clusterId, founders, self } = member.cluster;
   const site: RestoreSite = {
@@ -102,6 +135,16 @@ function siteIn(
     self: self.id,
     idOf: (name) => founders.find((founder) => founder.name === name)?.id,
     rewriteMain: (rewrite) => void rewrites.push(rewrite),
+    dropFromMain(modules, matches = () => true) {
+      const tables = new Set(modules.flatMap((module) => module.tables.map(({ number }) => number)));
+      dropped.push(...modules);
+      rewrites.push((store) => ({
+        put(table, key, value) {
+          if (!tables.has(table) || !matches(key)) store.put(table, key, value);
+        },
+        end() {},
+      }));
+    },
     directoryOf(name) {
       if (!isGroupName(name)) throw new BackupProblem(`the backup has a group ${JSON.stringify(name)}`);
       makeDirectory(groupDirectory(dataDirectory, name));

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
+import type { ChoiceFlags } from '../../src/member/restore-choice.ts';
 import { restoreCluster } from '../../src/member/restore-cluster.ts';
 import type { BackupSummary } from '../../src/services/backup/repository/manifest.ts';
 import { BackupRepository } from '../../src/services/backup/repository/repository.ts';
@@ -45,7 +46,7 @@ export async function backUp(member: TestMember, target: string, ...flags: strin
 /** Restores all members, with small journals, and starts them. */
 export async function restoredCluster(
   ending: Ending,
-  { target, id = '' }: { readonly target: string; readonly id?: string },
+  { target, id = '', ...choice }: { readonly target: string; readonly id?: string } & ChoiceFlags,
   options: ClusterOptions,
 ): Promise<TestCluster> {
   const cluster = await TestCluster.create(ending, options);
@@ -57,6 +58,7 @@ export async function restoredCluster(
       capabilities: CAPABILITIES,
       repository,
       manifest,
+      choice,
       dataDirectory,
       journalDirectory,
       protocol,

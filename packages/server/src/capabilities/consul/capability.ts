@@ -62,6 +62,8 @@ export const consul: Capability<ConsulSettings> = {
     load: async (ofMember) => (await import('./namespace.ts')).serveNamespace(ofMember),
   },
   dashboard: async () => (await import('./dashboard-calls.ts')).DASHBOARD_PART,
+  storesIn: ['keys'],
+  leaveOut: async (site) => (await import('./leave-out.ts')).leaveOut(site),
   restore: async (_, site) => site.rewriteMain((await import('./restore-nodes.ts')).handOverNodes(site)),
   async load(settings) {
     const { Consul } = await import('./consul.ts');

@@ -41,6 +41,13 @@ export const keys: Capability<object> = {
     existsSync(join(directory, 'member', 'snap'))
       ? `${directory} holds data of etcd, which Synod cannot read. Give another --data-dir; docs/operate/migration-from-etcd.md says how keys are brought over.`
       : undefined,
+  async leaveOut(site) {
+    const { keyspaceModule } = await import('@synod/coordination/keyspace/keyspace-module.ts');
+    const { leasesModule } = await import('@synod/coordination/leases/leases-module.ts');
+    const { sessionsModule } = await import('@synod/coordination/sessions/sessions-module.ts');
+    // Lock sessions end by their leases.
+    site.dropFromMain([keyspaceModule, leasesModule, sessionsModule]);
+  },
   async load() {
     const { Etcd } = await import('./etcd.ts');
     return (host) => new Etcd(host);

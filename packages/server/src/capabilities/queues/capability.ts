@@ -72,6 +72,12 @@ export const queues: Capability<SqsSettings> = {
     const { QUEUE_GROUP_MODULES } = await import('@synod/coordination/topics/topics-module.ts');
     for (const part of parts) await site.restoreStore(part, QUEUE_GROUP_MODULES);
   },
+  async leaveOut(site) {
+    const { QUEUE_GROUP_MODULES } = await import('@synod/coordination/topics/topics-module.ts');
+    const { queueDirectoryModule } = await import('@synod/coordination/queues/queue-directory.ts');
+    const { topicDirectoryModule } = await import('@synod/coordination/topics/topic-directory.ts');
+    site.dropFromMain([queueDirectoryModule, topicDirectoryModule, ...QUEUE_GROUP_MODULES]);
+  },
   async load(settings) {
     const { QueuesOnDemand } = await import('./queues.ts');
     return (host) => new QueuesOnDemand(host, settings);

@@ -45,6 +45,10 @@ export const zookeeper: Capability<ZooKeeperSettings> = {
     load: async (ofMember) => (await import('./namespace.ts')).serveNamespace(ofMember),
   },
   dashboard: async (_, settings) => (await import('./dashboard-calls.ts')).dashboardPart(settings),
+  async leaveOut(site) {
+    const { treeModule } = await import('@synod/coordination/tree/tree-module.ts');
+    site.dropFromMain([treeModule]);
+  },
   async load(settings) {
     const { ZooKeeper } = await import('./zookeeper.ts');
     return (host) => new ZooKeeper(host, settings);

@@ -35,7 +35,7 @@ export async function foundCluster(line: ManagedLine): Promise<MemberHome> {
   const { options, directory } = line;
   checkDirectory(directory);
   const isRestored = options['restore'] !== undefined;
-  for (const name of ['backup', 'cluster-key'])
+  for (const name of ['backup', 'cluster-key', 'only', 'without'])
     if (!isRestored && name in options) refuse(`--${name} needs --restore`);
   const given = passphrasesIn({ text: options['cluster-key'] ?? '', origin: '--cluster-key' }, line.sources);
   const passphrases = given.length > 0 ? given : [newPassphrase()];

@@ -26,6 +26,8 @@ export const MANAGED_OPTIONS = {
     ),
     restore: ['target', 'begin with the data of a backup in this directory or s3:// address'],
     backup: ['id', 'the backup to restore (default: the newest)'],
+    only: ['list', 'restore only these capabilities; also namespaces, or namespace:NAME'],
+    without: ['list', 'restore everything but these'],
     'cluster-key': ['file', 'for --restore: the cluster.key of the lost cluster'],
   },
   join: PLACE_OPTIONS,

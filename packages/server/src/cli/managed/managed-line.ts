@@ -41,7 +41,9 @@ export function readManagedLine(
       (flag !== undefined && isBoolean(known[flag]) ? 'true' : rest.shift()) ??
       refuse(`flag needs an argument: --${name}`);
     if (flag !== undefined) startFlags.push(`--${name}=${value}`);
-    else options[name] = name === 'with' && name in options ? `${options[name]},${value}` : value;
+    else
+      options[name] =
+        ['with', 'only', 'without'].includes(name) && name in options ? `${options[name]},${value}` : value;
   }
   if (command === 'init' && words.length > 0)
     refuse(

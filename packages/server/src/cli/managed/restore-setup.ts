@@ -38,10 +38,11 @@ export async function restoreSetup(
   const interruption = new AbortController();
   const interrupt = (): void => interruption.abort();
   process.on('SIGINT', interrupt).on('SIGTERM', interrupt);
-  await restoreCluster({
+  const { parts, leftOut } = await restoreCluster({
     capabilities: CAPABILITIES,
     ...{ dataDirectory, journalDirectory, protocol, repository, manifest },
     cluster: { clusterId, founders, self: founders[0]! },
+    choice: options,
     change: REVISION_CHANGE,
     progress: progressOn(terminal),
     interrupted: interruption.signal,
@@ -49,6 +50,7 @@ export async function restoreSetup(
   process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
   warnOfGaps(terminal, manifest);
   terminal.error(`Restored backup ${manifest.id}. The cluster runs ${protocol}.\n`);
+  if (leftOut.length > 0) terminal.error(`Left out: ${leftOut.join(', ')}.\n`);
   const backend = openBackend({ directory: dataDirectory }, () => {});
   const stored = setupIn(backend);
   await backend.close();
@@ -57,7 +59,9 @@ export async function restoreSetup(
     terminal.error(
       'Warning: without the lost cluster’s key in --cluster-key, its authorities and access keys cannot be used. All applications and agents need new credentials.\n',
     );
-  const withData = manifest.parts.slice(1).flatMap(({ capability }) => capability ?? []);
+  const withData = CAPABILITIES.map(({ name }) => name).filter((name) =>
+    parts.some(({ capability }) => capability === name),
+  );
   // A restore for practice must not put the newest backups into the target of a cluster that still runs.
   const { 'backup-target': _, ...settings } =
     stored?.settings ?? switched(CAPABILITIES, fresh.settings, withData, true);

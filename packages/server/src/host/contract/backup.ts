@@ -60,6 +60,8 @@ export interface RestoreSite {
   idOf(name: string): string | undefined;
   /** The rows of group 0 will pass through this. */
   rewriteMain(rewrite: RowRewrite): void;
+  /** Group 0 will lack the rows of these modules, or those of them whose keys match. */
+  dropFromMain(modules: readonly StateModule[], matches?: (key: Uint8Array) => boolean): void;
   /** As `Groups.directoryOf`. What is written there must be durable when the restore resolves. */
   directoryOf(name: string): string;
   /** Founds a group whose state is in its directory, as of this entry. */

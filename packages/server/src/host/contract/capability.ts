@@ -62,6 +62,10 @@ interface CapabilityOn<OwnHost, Settings> {
   refuseDirectory?(directory: string): string | undefined;
   /** Puts the parts of its `backup`, if there are any, into the directory of a new member. Rejects with BackupProblem or MalformedBytes. */
   restore?(parts: readonly RestoredPart[], site: RestoreSite): Promise<void>;
+  /** In the place of `restore`, if the operator leaves the capability out: drops what it has in group 0. */
+  leaveOut?(site: RestoreSite): Promise<void>;
+  /** The capabilities that hold some of its data. `--only` restores them with it. */
+  readonly storesIn?: readonly string[];
   /**
    * Loads the code. The member calls the result before it applies its journal, so nothing is awaited in between. It must not
    * listen yet.

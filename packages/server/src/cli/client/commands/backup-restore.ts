@@ -4,7 +4,7 @@ import { CAPABILITIES } from '../../../capabilities/list.ts';
 import { restoreCluster } from '../../../member/restore-cluster.ts';
 import { summaryOf } from '../../../services/backup/repository/manifest.ts';
 import { clientCommand } from '../../../terminal/commands/client-command.ts';
-import { booleanFlag } from '../../../terminal/commands/flags.ts';
+import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
 import { report } from '../../../terminal/commands/own-commands.ts';
 import { backupToRestore, KEY_FLAG, warnOfGaps, withRepository } from '../backup/backup-command.ts';
 import { RESTORE_FLAGS, restoredMemberOf } from '../backup/restore-flags.ts';
@@ -19,11 +19,14 @@ start the members with the same flags, and with those of the capabilities that t
     ...RESTORE_FLAGS,
     'skip-hash-check': booleanFlag('without effect: every piece is checked'),
     ...BACKUP_FLAG,
+    only: textFlag('restore only these capabilities; also namespaces, or namespace:NAME', { isList: true }),
+    without: textFlag('restore everything but these', { isList: true }),
     ...KEY_FLAG,
   },
   places: ['file'],
   examples: [
     'synod backup restore /mnt/backups --data-dir ./data',
+    'synod backup restore /mnt/backups --data-dir ./data --without files,postgres',
     `synod backup restore s3://backups/synod --name m1 --data-dir ./m1 \\
     --initial-cluster-token restored-1 \\
     --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380 \\
@@ -35,19 +38,21 @@ start the members with the same flags, and with those of the capabilities that t
       const member = restoredMemberOf(flags);
       const manifest = await backupToRestore(repository, flags.backup, terminal);
       const { interrupted } = terminal;
-      const { revision } = await restoreCluster({
+      const { revision, parts, leftOut } = await restoreCluster({
         ...member,
         capabilities: CAPABILITIES,
         repository,
         manifest,
+        choice: flags,
         progress,
         interrupted,
       });
       warnOfGaps(terminal, manifest);
       const { dataDirectory } = member;
-      return report(context, { backup: summaryOf(manifest), dataDirectory, revision }, [
+      return report(context, { backup: summaryOf(manifest), dataDirectory, revision, leftOut }, [
         `Restored backup ${manifest.id} into ${dataDirectory}, at revision ${revision}`,
-        `It has ${manifest.parts.map(({ name }) => name).join(', ')}`,
+        `It has ${parts.map(({ name }) => name).join(', ')}`,
+        ...(leftOut.length > 0 ? [`Left out: ${leftOut.join(', ')}`] : []),
       ]);
     }),
 });
