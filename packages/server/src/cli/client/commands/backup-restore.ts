@@ -26,7 +26,7 @@ start the members with the same flags, and with those of the capabilities that t
   places: ['file'],
   examples: [
     'synod backup restore /mnt/backups --data-dir ./data',
-    'synod backup restore /mnt/backups --data-dir ./data --without files,postgres',
+    'synod backup restore /mnt/backups --data-dir ./data --without namespaces',
     `synod backup restore s3://backups/synod --name m1 --data-dir ./m1 \\
     --initial-cluster-token restored-1 \\
     --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380 \\
