@@ -315,6 +315,7 @@ export interface ShownBackupHistory {
   /** Of the schedule, if the member has one. */
   readonly target?: string;
   readonly intervalMs?: number;
+  readonly verifiedAtMs?: number;
   readonly running?: { readonly member: string; readonly doing: string; readonly share: number };
   /** Newest first. */
   readonly events: readonly {

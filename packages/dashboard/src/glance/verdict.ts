@@ -32,6 +32,7 @@ export interface HealthVerdict {
   readonly fullNamespaces?: readonly string[];
   /** Since the newest whole backup was begun. Undefined: there is none. */
   readonly backupAgeSeconds?: number | undefined;
+  readonly verifiedBackupAgeSeconds?: number | undefined;
   /** Group 0 comes first. */
   readonly groups: readonly GroupVerdict[];
   /** Undefined: a member of an earlier release has judged. */

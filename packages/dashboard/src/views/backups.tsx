@@ -98,13 +98,14 @@ export function Backups({ visit, overview }: ViewProps) {
   );
 }
 
-function History({ events, target, intervalMs, running }: ShownBackupHistory) {
+function History({ events, target, intervalMs, verifiedAtMs, running }: ShownBackupHistory) {
   const last = events.find(({ problem }) => problem === undefined);
   return (
     <Card title="Backups of the cluster">
       <Facts
         of={{
           'Last backup': last === undefined ? 'never' : dateText(last.atMs),
+          'Last verified backup': verifiedAtMs === undefined ? 'none' : dateText(verifiedAtMs),
           Schedule:
             intervalMs === undefined ? 'none' : `every ${durationText(intervalMs / 1000)} to ${target}`,
           ...(running && {

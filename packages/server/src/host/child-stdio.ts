@@ -5,6 +5,11 @@
  */
 import { type ChildProcess, type IOType, type SpawnOptions, spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readdirSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Log } from '../base/log/log.ts';
+
+const LAST_WORDS_MS = 500;
 
 export function spawnWithoutFiles(
   program: string,
@@ -32,4 +37,23 @@ function isFile(descriptor: number): boolean {
     // It was closed meanwhile.
     return false;
   }
+}
+
+/** Logs what the process writes, and resolves to how it has ended. */
+export async function endOfChild(child: ChildProcess, log: Log): Promise<string> {
+  const { promise: ending, resolve } = Promise.withResolvers<string>();
+  child.on('exit', (code, signal) => resolve(signal === null ? `exit code ${code}` : `signal ${signal}`));
+  child.on('error', ({ message }) => child.pid === undefined && resolve(message));
+  if (!child.stderr) return await ending;
+  let firstError = '';
+  const lines = createInterface({ input: child.stderr }).on('line', (line) => {
+    firstError ||= /^(\w*Error\b|FATAL ERROR)/.test(line) ? `: ${line}` : '';
+    if (line.trim() !== '') log.error('a worker wrote to its standard error', { line });
+  });
+  const written = new Promise((closed) => lines.on('close', closed));
+  const how = await ending;
+  // A program that it has started may keep the pipe open.
+  await Promise.race([written, delay(LAST_WORDS_MS, undefined, { ref: false })]);
+  child.stderr.destroy();
+  return how + firstError;
 }

@@ -32,7 +32,11 @@ export interface BackupPlan {
   readonly intervalMs: number;
   /** As given, and checked. */
   readonly retention: string;
-  /** Secret. Empty: the backups are not encrypted. */
+  /** All data of the backups is read again within this time. 0: nothing is verified. */
+  readonly verifyPeriodMs: number;
+  /** Absolute. Empty: the backups are not encrypted. */
+  readonly keyFile: string;
+  /** Secret. What the key file had at the start, if it could be read. */
   readonly passphrases: readonly string[];
 }
 

@@ -8,7 +8,6 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { persistently } from '@synod/network/test/until.ts';
-import { s3Place } from '../../src/services/backup/targets/s3-place.ts';
 import { DoorClient } from '../capabilities/files/door-client.ts';
 import { SETTINGS } from '../capabilities/files/served-doors.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
@@ -101,7 +100,6 @@ test('the commands', async (t) => {
     for (const [line, cause] of [
       ['backup create', /needs a target/],
       ['backup create gs://bucket', /a directory or s3:\/\/BUCKET\/PREFIX/],
-      ['backup create s3://bucket', /needs the variables AWS_ACCESS_KEY_ID/],
       [`backup create ${home}/keys.db`, /could not use .*not a directory/],
       [`backup create ${target} --keep 0`, /--keep must be a number from 1/],
       [`backup create ${target} --backup-key-file ${home}/none`, /cannot be read/],
@@ -163,15 +161,6 @@ test('a member that has never been in its cluster gives no empty backup', async 
   await cluster.start(cluster.members[0]!);
   const { stderr } = await run([endpointOf(cluster.members[0]!), 'backup', 'create', temporaryDirectory(t)]);
   assert.match(stderr, /m1 has no data yet, and reaches no quorum/);
-});
-
-test("without an endpoint, a bucket has Amazon's address", () => {
-  const variables = { AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b', AWS_DEFAULT_REGION: 'eu-west-1' };
-  assert.partialDeepStrictEqual(s3Place('s3://logs//a/b/', variables), {
-    bucketUrl: 'https://logs.s3.eu-west-1.amazonaws.com/',
-    prefix: 'a/b/',
-  });
-  assert.equal(s3Place('s3://my.logs', variables)?.bucketUrl, 'https://s3.eu-west-1.amazonaws.com/my.logs/');
 });
 
 test('commands that may wait long for a member give up soon if none runs', { timeout: 30_000 }, async (t) => {

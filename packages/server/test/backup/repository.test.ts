@@ -2,6 +2,9 @@
 import assert from 'node:assert/strict';
 import { createCipheriv, hash } from 'node:crypto';
 import {
+  chmodSync,
+  chownSync,
+  existsSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -16,13 +19,17 @@ import { type TestContext, test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { until } from '@synod/network/test/until.ts';
+import { passphrasesIn } from '../../src/base/flags/passphrase-file.ts';
+import { TargetRefusal } from '../../src/services/backup/backup-problem.ts';
 import type { BackupActions, FeedStep } from '../../src/services/backup/repository/backup-feed.ts';
+import { checkTarget, nextTurns } from '../../src/services/backup/repository/check-target.ts';
 import { type BackupOrder, createBackup } from '../../src/services/backup/repository/create-backup.ts';
 import type { BackupSummary } from '../../src/services/backup/repository/manifest.ts';
-import { prune } from '../../src/services/backup/repository/prune.ts';
+import { listBackups, prune, pruneAfter } from '../../src/services/backup/repository/prune.ts';
 import { BackupRepository } from '../../src/services/backup/repository/repository.ts';
 import { RepositoryLock } from '../../src/services/backup/repository/repository-lock.ts';
 import { expiredOf, parseRetention } from '../../src/services/backup/repository/retention.ts';
+import { BackupSeal } from '../../src/services/backup/repository/seal.ts';
 import { verifyBackup } from '../../src/services/backup/repository/verify-backup.ts';
 import { DirectoryTarget } from '../../src/services/backup/targets/directory-target.ts';
 import { temporaryDirectory } from './test-backups.ts';
@@ -63,8 +70,11 @@ function memberWith(runs: readonly Run[], keptFree = { devices: [] as number[], 
   };
 }
 
-async function newRepository(t: TestContext, keys: readonly string[] = []) {
-  const directory = temporaryDirectory(t);
+async function newRepository(
+  t: TestContext,
+  keys: readonly string[] = [],
+  directory = temporaryDirectory(t),
+) {
   const repository = await BackupRepository.open(new DirectoryTarget(directory), keys, { creates: true });
   return {
     directory,
@@ -292,4 +302,136 @@ test('retention keeps the newest of each period, for each cluster, and whole bac
     assert.equal(kept('1', backups.with(5, { ...backups[5]!, ...change })), '02-02T08 02-02T20');
   for (const text of ['', '0', 'daily', 'daily=0', 'constructor=1', '7d', '1,'])
     assert.equal(parseRetention(text), undefined, text);
+});
+
+test('B8 the backup that was taken last is the newest, whatever the clocks said', async (t) => {
+  const { create, repository, files, directory } = await newRepository(t);
+  const takenIn = async (year: number) => {
+    clockMs = Date.UTC(year, 0);
+    return (await create([])).id;
+  };
+  const ids = [await takenIn(2037), await takenIn(1971), await takenIn(2026)];
+  // An earlier release writes no label.
+  rmSync(join(directory, files('backups').find((path) => path.includes(`${ids[2]}.label`))!));
+  assert.deepEqual(await repository.ids(), ids);
+  const last = await create([]);
+  assert.equal(await repository.find(''), last.id);
+  assert.deepEqual((await pruneAfter(repository, last, parseRetention('1'))).removed, ids);
+});
+
+test('after a new key, each backup opens with its own key, and pruning spares those that it cannot read', async (t) => {
+  const [data, next] = [noise(1, 1000), `${KEY}!`];
+  const old = await newRepository(t, [KEY]);
+  const first = await old.create([runOf(data)]);
+  const both = await newRepository(t, [next, KEY], old.directory);
+  const [second, third] = [await both.create([runOf(data)]), await both.create([runOf(noise(2, 1000))])];
+  await assert.rejects(old.repository.manifest(await old.repository.find('')), /has another key/);
+  const { repository, has } = await newRepository(t, [next], old.directory);
+  assert.deepEqual((await listBackups(repository)).locked, [first.id]);
+  assert.ok((await prune(repository, [third.id])).freedBytes > 1000);
+  await has(second, data);
+  await old.has(first, data);
+  await both.has(first, data);
+});
+
+test('a line that anybody knows opens old backups with a warning, and encrypts no new ones', async (t) => {
+  const armour = '-----BEGIN OPENSSH PRIVATE KEY-----';
+  const read = (...lines: string[]) =>
+    passphrasesIn(
+      { text: 'file', origin: '' },
+      { readFile: () => lines.join('\r\n'), workingDirectory: '/' },
+    );
+  const sshKey = (secret: string) =>
+    read(armour, 'header'.repeat(9), secret.repeat(70), armour.replace('BEGIN', 'END'));
+  const directory = temporaryDirectory(t);
+  const { keyCheck } = new BackupSeal(armour);
+  writeFileSync(
+    join(directory, 'repository.json'),
+    JSON.stringify({ format: 'synod backups', version: 1, keyCheck }),
+  );
+  const first = await (await newRepository(t, [armour], directory)).create([runOf(noise(1, 9))]);
+  const { repository, create, has } = await newRepository(t, sshKey('a'), directory);
+  await has(first, noise(1, 9));
+  const second = await create([]);
+  assert.match(
+    (await repository.keyWarning())!,
+    new RegExp(`Anybody can decrypt the backups up to ${first.id}`),
+  );
+  await assert.rejects((await newRepository(t, sshKey('b'), directory)).has(second), /has another key/);
+  await prune(repository, [first.id]);
+  assert.equal(await repository.keyWarning(), undefined);
+
+  assert.equal(read('The backup key of the production cluster:', KEY)[0], KEY);
+  for (const lines of [
+    [`ssh-ed25519 ${'A'.repeat(68)} root@db1`],
+    ['-----BEGIN PGP PUBLIC KEY BLOCK-----', KEY],
+  ])
+    await assert.rejects(newRepository(t, read(...lines)), /is public/);
+});
+
+test('B4 a target that retains its files takes backups, and its locks are renewed and released', async (t) => {
+  const { create, repository, directory, files } = await newRepository(t);
+  const { target } = repository;
+  const write = target.write.bind(target);
+  const refuse = () => Promise.reject(new TargetRefusal('retained'));
+  const removal = t.mock.method(target, 'remove', refuse);
+  target.write = (path, bytes) => (existsSync(join(directory, path)) ? refuse() : write(path, bytes));
+  const first = await create([runOf(noise(1, 1000))]);
+  assert.equal((await prune(repository, [])).hindrance, undefined);
+  await create([runOf(noise(2, 1000))]);
+  assert.match((await prune(repository, [first.id])).hindrance!, /does not allow deleting/);
+
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const lock = await RepositoryLock.take(target, 'create');
+  for (const path of files('locks')) utimesSync(join(directory, path), 0, 0);
+  t.mock.timers.tick(60_000);
+  await until(() => files('locks').some((path) => path.endsWith('.1')));
+  assert.match((await prune(repository, [])).hindrance!, /another backup is being taken/);
+  await lock.release();
+  removal.mock.restore();
+  assert.ok((await prune(repository, [first.id])).freedBytes > 1000);
+});
+
+test('a check finds rot in an older pack, and the next backup writes that data again', async (t) => {
+  const { create, has, repository, directory, files } = await newRepository(t);
+  const data = noise(1, 100_000);
+  const next = async (last: Awaited<ReturnType<typeof checkTarget>>) =>
+    checkTarget(repository, { id: (await create([runOf(data)], last)).id, share: 0, last });
+  const sound = await next({ damaged: [] });
+  HARMS['flipped at 0.5']!(join(directory, files('packs')[0]!));
+  const rotten = await next(sound);
+  assert.deepEqual([rotten.verifiedId, rotten.damaged], [sound.verifiedId, files('packs')]);
+  const healed = await next(rotten);
+  assert.deepEqual([healed.verifiedId, healed.unrestorable?.count], [await repository.find(''), 2]);
+  await has(await repository.manifest(healed.verifiedId!), data);
+  await prune(repository, (await repository.ids()).slice(0, 2));
+  const { damaged, unrestorable } = await next(healed);
+  assert.deepEqual([damaged, unrestorable], [[], undefined]);
+});
+
+test('checks read their share of the older packs in turn', () => {
+  const turns = [...'abcde'].map((pack) => ({ pack, id: '', bytes: 100 * MIB }));
+  assert.deepEqual(
+    ['', 'b', 'd'].map((cursor) =>
+      nextTurns(turns, cursor, 0.4)
+        .map(({ pack }) => pack)
+        .join(''),
+    ),
+    ['ab', 'cd', 'ea'],
+  );
+});
+
+test('what root writes belongs to the owner of the target', {
+  skip: process.getuid?.() !== 0 && 'it needs root',
+}, async (t) => {
+  for (const mode of [0o755, 0o770]) {
+    const directory = temporaryDirectory(t);
+    chownSync(directory, 1234, 2345);
+    chmodSync(directory, mode);
+    await (await newRepository(t, [], directory)).create([runOf(noise(1, 9))]);
+    for (const path of readdirSync(directory, { recursive: true })) {
+      const found = statSync(join(directory, `${path}`));
+      assert.deepEqual([found.uid, found.gid, found.mode & 0o067], [1234, 2345, mode === 0o770 ? 0o060 : 0]);
+    }
+  }
 });

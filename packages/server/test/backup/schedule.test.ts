@@ -7,16 +7,15 @@ import { test } from 'node:test';
 import { persistently, until } from '@synod/network/test/until.ts';
 import type { Host } from '../../src/host/host.ts';
 import { backupFindings } from '../../src/services/backup/taking/backup-findings.ts';
-import { type BackupEvent, lastBackupMs } from '../../src/services/backup/taking/backup-history.ts';
-import { isDue } from '../../src/services/backup/taking/backup-schedule.ts';
+import type { BackupEvent } from '../../src/services/backup/taking/backup-history.ts';
+import { expectationsOf, isDue } from '../../src/services/backup/taking/backup-schedule.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { accepted, refused } from '../config/read.ts';
 import { CAPABILITY_CLIENTS } from '../contract/capability-clients.ts';
 import { TestCluster, type TestMember } from '../member/test-cluster.ts';
-import { backUp, temporaryDirectory } from './test-backups.ts';
+import { backUp, PLAN, temporaryDirectory } from './test-backups.ts';
 
 const HOUR_MS = 3_600_000;
-const PLAN = { target: '/t', variables: {}, intervalMs: HOUR_MS, retention: '2', passphrases: [] };
 const event = (atMs: number, more: Partial<BackupEvent> = {}): BackupEvent => ({
   ...{ id: `${atMs}`, atMs, target: '/t', member: 'm1', isScheduled: true, bytes: 1, writtenBytes: 1 },
   ...more,
@@ -28,10 +27,31 @@ test('a backup is due after its interval, and sooner after a failure', () => {
     [[event(0)], HOUR_MS],
     [[event(9, { isScheduled: false }), event(8, { target: '/other' }), event(0)], HOUR_MS],
     [[failure(5), event(0)], 10_005],
-    [[{ ...failure(5), target: '/mistyped' }, event(0)], 6],
     [[failure(7), failure(6), failure(5)], 40_007],
   ] as const)
     assert.deepEqual([isDue(events, PLAN, dueMs - 1), isDue(events, PLAN, dueMs)], [false, true]);
+  for (const events of [
+    [{ ...failure(5), target: '/mistyped' }, event(0)],
+    [event(6, { isScheduled: false }), failure(5)],
+    [event(HOUR_MS)],
+  ])
+    assert.ok(isDue(events, PLAN, 7));
+});
+
+test('a missing backup is looked for until it is back, or a backup by hand takes its place', () => {
+  const events = [
+    event(3, { isScheduled: false }),
+    event(2, { report: { missingId: '1', troubles: [] } }),
+    event(1),
+  ];
+  assert.partialDeepStrictEqual(expectationsOf(events, '/t', 'm1'), { mayCreate: false });
+  assert.deepEqual(expectationsOf(events, '/t', 'm2'), {
+    mayCreate: true,
+    expectedIds: ['3', '1'],
+    lastId: '3',
+    lastCheck: { damaged: [] },
+  });
+  assert.deepEqual(expectationsOf(events.slice(0, 1), '/t', 'm1').expectedIds, []);
 });
 
 test('health warns of no backup, an overdue one, and a failed schedule', () => {
@@ -43,6 +63,7 @@ test('health warns of no backup, an overdue one, and a failed schedule', () => {
   assert.deepEqual(problems([], 0), ['warning: The cluster has no backup.']);
   assert.deepEqual(problems([], 0, {}), []);
   assert.deepEqual(problems([event(0)], 100), []);
+  assert.match(problems([event(HOUR_MS)], 0).join(), /lies in the future/);
   assert.match(
     problems([event(90, { isScheduled: false, problem: 'it lacks files' }), event(0)], 101).join(),
     /overdue/,
@@ -56,7 +77,10 @@ test('the flags are checked at the start', () => {
   assert.deepEqual(accepted('').backups, { schedule: undefined, ageMsMax: 168 * HOUR_MS });
   assert.equal(accepted('--backup-target=/t --backup-interval=1h').backups.ageMsMax, 2 * HOUR_MS);
   assert.equal(accepted('--backup-warning-age=0').backups.ageMsMax, undefined);
-  assert.match(refused('--backup-target=s3://bucket').message, /AWS_ACCESS_KEY_ID/);
+  assert.ok(accepted('--backup-target=s3://bucket').backups.schedule);
+  const withoutKey = '--backup-target=/t --backup-key-file=/lost';
+  assert.match(refused(withoutKey).message, /cannot be read/);
+  assert.equal(accepted(withoutKey, { hasData: true }).backups.schedule?.keyFile, '/lost');
   assert.match(refused('--backup-target=/t --backup-keep=7d').message, /--backup-keep.*last=3,daily=7/);
   assert.match(refused('--backup-target=/t --backup-interval=0').message, /at least 1s/);
 });
@@ -101,11 +125,11 @@ test('the leader takes backups, keeps some, reports a failure, and its successor
   const others = `(${followers.map(({ config }) => config.name).join('|')})`;
   await until(async () => new RegExp(`^hand,${others},${others}$`).test((await takers()).join()));
 
-  const lastMs = (await lastBackupMs(hostOf(follower)))!;
-  assert.ok(lastMs > byHand.takenAtMs);
+  const lastSeconds = await metric(follower, 'last_verified_timestamp_seconds');
+  assert.ok(lastSeconds > byHand.takenAtMs / 1000);
   await Promise.all(followers.map((member) => cluster.stop(member)));
   await cluster.start(follower);
-  assert.ok((await metric(follower, 'last_success_timestamp_seconds')) >= lastMs / 1000);
+  assert.ok((await metric(follower, 'last_success_timestamp_seconds')) >= lastSeconds);
 });
 
 test('a schedule saves the rest if no member serves a group, and counts that as a failure', async (t) => {

@@ -20,6 +20,16 @@ import {
   type TestMember,
 } from '../member/test-cluster.ts';
 
+export const PLAN = {
+  target: '/t',
+  variables: {},
+  intervalMs: 3_600_000,
+  verifyPeriodMs: 3_600_000,
+  retention: '2',
+  keyFile: '',
+  passphrases: [],
+};
+
 export function temporaryDirectory(ending: Ending): string {
   const directory = mkdtempSync(join(tmpdir(), 'synod-target-'));
   ending.after(() => rmSync(directory, { recursive: true }));

@@ -109,6 +109,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'backup-interval',
       'backup-keep',
       'backup-key-file',
+      'backup-verify-period',
       'backup-warning-age',
       'consensus',
       'max-client-connections',

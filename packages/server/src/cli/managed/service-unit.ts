@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from
 import { join, resolve } from 'node:path';
 import { ConfigFailure, refuse } from '../../base/flags/config-problem.ts';
 import { pathWithHome, usualDirectory } from '../../base/flags/home-path.ts';
+import { MemberHome } from '../../member/managed/member-home.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../terminal/process/exit-codes.ts';
 import { type LastStart, lastStartIn } from '../../terminal/process/last-start.ts';
 import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
@@ -20,7 +21,7 @@ const MARK =
 /** @returns the exit code */
 export function installService({ dataDir, unitDir, print }: ServiceOptions): number {
   try {
-    const { name, text } = unitFor(
+    const { name, text, backsUpToS3 } = unitFor(
       dataDir === undefined
         ? [usualDirectory('data'), usualDirectory('agent')]
         : [resolve(pathWithHome(dataDir))],
@@ -36,6 +37,10 @@ export function installService({ dataDir, unitDir, print }: ServiceOptions): num
         `Wrote ${path}. Stop the process that you started by hand, and run:\n\n  systemctl daemon-reload && systemctl enable --now ${name}\n`,
       );
     }
+    if (backsUpToS3)
+      sayOnStderr(
+        'The backups go to S3, and the unit has none of the variables of this shell. Put the AWS_ and proxy variables that they need into /etc/synod/environment, as NAME=VALUE without `export`, and give the file mode 600.',
+      );
     return EXIT_OK;
   } catch (error) {
     const { message, syscall } = error as NodeJS.ErrnoException;
@@ -47,11 +52,16 @@ export function installService({ dataDir, unitDir, print }: ServiceOptions): num
   }
 }
 
-function unitFor(directories: readonly string[]): { name: string; text: string } {
+function unitFor(directories: readonly string[]): { name: string; text: string; backsUpToS3: boolean } {
   for (const directory of directories) {
     const start = lastStartIn(directory);
-    if (start !== undefined)
-      return { name: start.command === 'agent' ? 'synod-agent' : 'synod', text: unitText(directory, start) };
+    if (start === undefined) continue;
+    const setting = MemberHome.open(directory)?.record.setup.settings['backup-target'];
+    return {
+      name: start.command === 'agent' ? 'synod-agent' : 'synod',
+      text: unitText(directory, start),
+      backsUpToS3: /s3:\/\//i.test([setting, ...start.flags].join()),
+    };
   }
   refuse(
     `there is no member or agent in ${directories.join(' or ')}. Run synod init, join or agent first, or name its --data-dir.`,

@@ -14,8 +14,13 @@ import type { Values } from './values.ts';
 const INTERVAL_MS_MIN = 1_000;
 const UNSCHEDULED_AGE_MS_MAX = 7 * 24 * 3_600_000;
 
-export function backupSettings(values: Values, sources: ConfigSources): BackupSettings {
-  const schedule = values.of('backup-target').text === '' ? undefined : backupPlan(values, sources);
+/** `complain` gets what is wrong with the key file. Backups then fail, but a member that has data must still start. */
+export function backupSettings(
+  values: Values,
+  sources: ConfigSources,
+  complain: (message: string) => void,
+): BackupSettings {
+  const schedule = values.of('backup-target').text === '' ? undefined : backupPlan(values, sources, complain);
   const age = values.of('backup-warning-age');
   const usualMs = schedule === undefined ? UNSCHEDULED_AGE_MS_MAX : 2 * schedule.intervalMs;
   return { schedule, ageMsMax: age.text === '' ? usualMs : durationMsOf(age) || undefined };
@@ -29,7 +34,7 @@ export function backupVariables(values: Values, { environment }: ConfigSources):
     .map(([name, given = '']) => valueOfVariable(name, given.trim()));
 }
 
-function backupPlan(values: Values, sources: ConfigSources): BackupPlan {
+function backupPlan(values: Values, sources: ConfigSources, complain: (message: string) => void): BackupPlan {
   const target = values.of('backup-target');
   const interval = values.of('backup-interval');
   const keep = values.of('backup-keep');
@@ -38,7 +43,7 @@ function backupPlan(values: Values, sources: ConfigSources): BackupPlan {
   );
   let isDirectory: boolean;
   try {
-    isDirectory = s3Place(target.text, variables) === undefined;
+    isDirectory = s3Place(target.text) === undefined;
   } catch (error) {
     if (!(error instanceof BackupProblem)) throw error;
     invalid(target, error.message);
@@ -46,11 +51,20 @@ function backupPlan(values: Values, sources: ConfigSources): BackupPlan {
   const intervalMs = durationMsOf(interval);
   if (intervalMs < INTERVAL_MS_MIN) invalid(interval, 'it must be at least 1s');
   if (parseRetention(keep.text) === undefined) invalid(keep, `it must be ${RETENTION_FORM}`);
+  const keyFile = values.of('backup-key-file');
+  let passphrases: string[] = [];
+  try {
+    passphrases = passphrasesIn(keyFile, sources);
+  } catch (error) {
+    complain((error as Error).message);
+  }
   return {
     target: isDirectory ? resolve(sources.workingDirectory, target.text) : target.text,
     variables,
     intervalMs,
     retention: keep.text,
-    passphrases: passphrasesIn(values.of('backup-key-file'), sources),
+    verifyPeriodMs: durationMsOf(values.of('backup-verify-period')),
+    keyFile: keyFile.text && resolve(sources.workingDirectory, keyFile.text),
+    passphrases,
   };
 }

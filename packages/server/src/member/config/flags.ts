@@ -44,6 +44,11 @@ export const FLAGS = {
     'which scheduled backups to keep, such as last=3,daily=7,weekly=4',
   ),
   'backup-key-file': works('string', '', 'file with the key that encrypts scheduled backups'),
+  'backup-verify-period': works(
+    'duration',
+    '720h',
+    'time in which the schedule reads all data of its backups again; 0: it verifies nothing',
+  ),
   'backup-warning-age': works(
     'string',
     '',

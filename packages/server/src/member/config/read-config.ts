@@ -182,7 +182,7 @@ function memberConfig(
     watchProgressIntervalMs: watchProgressIntervalMs(values),
     auth: authConfig(values, warn),
     accessKeyPassphrases: passphrasesIn(values.of('access-key-file'), sources),
-    backups: backupSettings(values, sources),
+    backups: backupSettings(values, sources, hasData ? warn : refuse),
     jsonGateway: booleanOf(values.of('enable-grpc-gateway')),
     webAccess: webAccess(flagValue),
     gatewayAccess: gatewayAccess(values, capabilityUrls.length > 0),

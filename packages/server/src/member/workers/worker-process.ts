@@ -4,14 +4,12 @@ import { getCompileCacheDir } from 'node:module';
 import type { Socket } from 'node:net';
 import { getPriority, setPriority } from 'node:os';
 import { dirname } from 'node:path';
-import { createInterface } from 'node:readline';
-import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { lengthOfAll } from '@synod/consensus';
 import { giveSocket } from '@synod/network/sockets/socket-pair.ts';
 import type { Log } from '../../base/log/log.ts';
 import { CallChannel, type ChannelLetter, type LocalCalls } from '../../engine/threads/call-channel.ts';
-import { spawnWithoutFiles } from '../../host/child-stdio.ts';
+import { endOfChild, spawnWithoutFiles } from '../../host/child-stdio.ts';
 import {
   CROSSING_ERRORS,
   type HandedSocket,
@@ -33,7 +31,6 @@ const SILENCE_MS_MAX = 60_000;
 /** A longer pause between two ticks is the member's own, and does not count as silence. */
 const TICK_MS_MAX = 1_000;
 const STOP_MS_MAX = 30_000;
-const LAST_WORDS_MS = 500;
 /** Of messages that a worker has not taken yet. Beyond it, messages of groups are dropped, as on a full link. */
 const UNSENT_BYTES_MAX = 64 * 2 ** 20;
 
@@ -164,7 +161,7 @@ export class WorkerProcess {
       run.silenceMs &&= 0;
       channel.receive(letters);
     });
-    void endOf(child, log).then((why) => {
+    void endOfChild(child, log).then((why) => {
       this.closed(run, run.verdict ?? why);
       resolve();
     });
@@ -199,25 +196,6 @@ export class WorkerProcess {
       kill(run, `it could not start: ${(error as Error).message}`);
     }
   }
-}
-
-/** Logs what the process writes, and resolves to how it has ended. */
-async function endOf(child: ChildProcess, log: Log): Promise<string> {
-  const { promise: ending, resolve } = Promise.withResolvers<string>();
-  child.on('exit', (code, signal) => resolve(signal === null ? `exit code ${code}` : `signal ${signal}`));
-  child.on('error', ({ message }) => child.pid === undefined && resolve(message));
-  if (!child.stderr) return await ending;
-  let firstError = '';
-  const lines = createInterface({ input: child.stderr }).on('line', (line) => {
-    firstError ||= /^(\w*Error\b|FATAL ERROR)/.test(line) ? `: ${line}` : '';
-    if (line.trim() !== '') log.error('a worker wrote to its standard error', { line });
-  });
-  const written = new Promise((closed) => lines.on('close', closed));
-  const how = await ending;
-  // A program that it has started may keep the pipe open.
-  await Promise.race([written, delay(LAST_WORDS_MS, undefined, { ref: false })]);
-  child.stderr.destroy();
-  return how + firstError;
 }
 
 /** Counts only the arguments that are bytes, such as the messages of groups. */

@@ -18,7 +18,7 @@ import { STATUS } from '@synod/network/grpc/status.ts';
 import type { HealthQuestion } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { OwnCallError } from '../../host/own-calls.ts';
-import { lastBackupMs } from '../backup/taking/backup-history.ts';
+import { backupAges } from '../backup/taking/backup-history.ts';
 import { fullNamespaces, groupFindings } from './group-findings.ts';
 import { lagIn, memberFindings, reportedFindings } from './member-findings.ts';
 import { memberVerdicts } from './network-verdict.ts';
@@ -42,10 +42,10 @@ export async function judge(
   const without = [...new Set(given.filter((one) => !observerOf(one)).map((one) => idOf(members, one)))];
   const withoutObservers = new Set(given.flatMap((one) => observerOf(one)?.name ?? []));
   const [survey, observers] = await Promise.all([takeSurvey(ports, triesWrites), listObservers(host)]);
-  const [ofCapabilities, ofCluster, backupMs] = await Promise.all([
+  const [ofCapabilities, ofCluster, ages] = await Promise.all([
     askCapabilities(ports, survey, without),
     findingsOf(host.checks.ofCluster),
-    lastBackupMs(host).catch(() => undefined),
+    backupAges(host).catch(() => undefined),
   ]);
   const findings = [
     ...reportedFindings(survey, without),
@@ -81,7 +81,7 @@ export async function judge(
     spare: Math.max(0, Math.min(...spares)),
     ...(caveats.length > 0 && { caveats }),
     ...(full.length > 0 && { fullNamespaces: full }),
-    backupAgeSeconds: backupMs && Math.max(0, Math.round((Date.now() - backupMs) / 1000)),
+    ...ages,
     groups: used.map((group) => groupVerdict(survey, group)),
     ...(sites.length > 0 && { sites }),
     members: memberVerdicts(survey),

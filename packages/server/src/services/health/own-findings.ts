@@ -1,6 +1,7 @@
 /** What only a member itself can find out: its certificates, its passphrases, its disk, and the checks that its parts have added. */
 import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { counted } from '@synod/dashboard/text/quantities.ts';
+import { isPublicLine } from '../../base/flags/passphrase-file.ts';
 import { degraded, failure, type HealthCheck, type HealthFinding, warning } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { isServiceFailure, read } from '../../host/service-calls.ts';
@@ -13,6 +14,7 @@ export function ownFindings(host: Host, triesWrites = false): Promise<HealthFind
     [
       () => certificateFindings([clientTls, peerTls], Date.now()),
       () => sealedKeys(host),
+      () => publicPassphrases(host),
       () => slowDisk(host),
       ...host.checks.ofMember,
     ],
@@ -42,6 +44,18 @@ function slowDisk({ health }: Host): HealthFinding[] {
     degraded(
       `Its disk is slow, so it fails \`/readyz\`: ${trouble}.`,
       'Take other work off the disk, or replace it. The member is ready again by itself.',
+    ),
+  ];
+}
+
+function publicPassphrases({ config }: Host): HealthFinding[] {
+  if (!config.accessKeyPassphrases.some(isPublicLine)) return [];
+  return [
+    warning(
+      'Its key file has a line that is no secret, such as a heading or a public key. Access keys may be encrypted with that line.',
+      config.isManaged
+        ? 'Run `synod secrets rotate`.'
+        : 'Put the output of `openssl rand -hex 32` first in `--access-key-file`, restart the members, replace the access keys, and remove the other lines.',
     ),
   ];
 }

@@ -41,6 +41,8 @@ export async function withRepository(
     );
     terminal.giveWay();
     const repository = await BackupRepository.open(openTarget(address, environment), passphrases, options);
+    const warning = await repository.keyWarning();
+    if (warning !== undefined) terminal.error(`Warning: ${warning}\n`);
     return await work(repository, progressOn(terminal));
   } catch (error) {
     const isExpected = [BackupProblem, ConfigFailure, StartFailure].some((kind) => error instanceof kind);

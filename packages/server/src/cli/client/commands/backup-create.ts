@@ -71,7 +71,9 @@ target lacks is written. A member without a quorum gives what it has.`,
         const { id, bytes, writtenBytes } = summary;
         return report(context, { ...summary, pruned }, [
           `Backup ${id} is in ${address}: ${sizeText(bytes)} of data, ${sizeText(writtenBytes)} written`,
-          ...(pruned?.removed.length ? prunedLines(pruned) : []),
+          ...(pruned && (pruned.removed.length > 0 || (retention && pruned.hindrance))
+            ? prunedLines(pruned)
+            : []),
         ]);
       } catch (error) {
         throw terminal.interrupted.aborted ? new BackupProblem('interrupted') : error;

@@ -12,6 +12,7 @@ import { badArguments } from '../../../terminal/commands/command-failure.ts';
 import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
 import { columns, report } from '../../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
+import type { Terminal } from '../../../terminal/process/terminal.ts';
 import { KEY_FLAG, withRepository } from '../backup/backup-command.ts';
 import { sizeText } from '../writers/go-formats.ts';
 
@@ -27,7 +28,7 @@ export const backupList = clientCommand({
   examples: ['synod backup list /mnt/backups', 'synod backup list s3://backups/synod -w json'],
   run: (context) =>
     withRepository(context, {}, async (repository) => {
-      const { backups, damaged } = await listBackups(repository);
+      const { backups, damaged, locked } = await listBackups(repository);
       const rows = backups.map((backup) => [
         backup.id,
         backup.clusterId,
@@ -41,7 +42,12 @@ export const backupList = clientCommand({
         ].join(', '),
       ]);
       const titles = ['ID', 'Cluster', 'Revision', 'Size', 'Written', 'Taken'];
-      report(context, { backups, damaged: damaged.map(({ path }) => path) }, columns(context, titles, rows));
+      report(
+        context,
+        { backups, damaged: damaged.map(({ path }) => path), locked },
+        columns(context, titles, rows),
+      );
+      warnOfOtherKeys(context.terminal, locked);
       for (const { message } of damaged) context.terminal.error(`Error: ${message}\n`);
       return damaged.length === 0 ? EXIT_OK : EXIT_FAILED;
     }),
@@ -60,7 +66,10 @@ export const backupVerify = clientCommand({
     return withRepository(context, {}, async (repository, progress) => {
       const chosen = await repository.find(flags.backup);
       const backups = [];
+      const locked = flags.all ? (await listBackups(repository)).locked : [];
+      warnOfOtherKeys(terminal, locked);
       for (const id of flags.all ? await repository.ids() : [chosen]) {
+        if (locked.includes(id) && id !== chosen) continue;
         const found = await verifyBackup(repository, id, (share) => progress(share, id));
         backups.push({ id, damaged: found.map(({ path, message }) => ({ path, message })) });
       }
@@ -93,10 +102,16 @@ export const backupPrune = clientCommand({
       const ids = retention ? expiredOf((await listBackups(repository)).backups, retention) : named;
       const pruned = await prune(repository, ids);
       const hint = keep === '' && backup === '' ? ['No backup is removed without --keep or --backup'] : [];
-      return report(context, pruned, [...prunedLines(pruned), ...hint]);
+      report(context, pruned, [...prunedLines(pruned), ...hint]);
+      return pruned.removed.length === ids.length ? EXIT_OK : EXIT_FAILED;
     });
   },
 });
+
+function warnOfOtherKeys(terminal: Terminal, ids: readonly string[]): void {
+  for (const id of ids)
+    terminal.error(`Warning: the backup ${id} is left out, because the key file lacks its key.\n`);
+}
 
 export function retentionOf(text: string): BackupRetention | undefined {
   const retention = parseRetention(text);
@@ -108,6 +123,8 @@ export function retentionOf(text: string): BackupRetention | undefined {
 export function prunedLines({ removed, freedBytes, hindrance }: Pruned): string[] {
   return [
     ...removed.map((id) => `Removed backup ${id}`),
-    hindrance === undefined ? `Freed ${sizeText(freedBytes)}` : `Freed no space: ${hindrance}`,
+    hindrance === undefined
+      ? `Freed ${sizeText(freedBytes)}`
+      : `Freed ${freedBytes === 0 ? 'no space' : `only ${sizeText(freedBytes)}`}: ${hindrance}`,
   ];
 }

@@ -114,6 +114,9 @@ function linesOf(context: OwnContext, verdict: HealthVerdict): string[] {
     ...(verdict.backupAgeSeconds === undefined
       ? []
       : [`The last backup is ${durationText(verdict.backupAgeSeconds)} old.`]),
+    ...(verdict.verifiedBackupAgeSeconds === undefined
+      ? []
+      : [`The last verified backup is ${durationText(verdict.verifiedBackupAgeSeconds)} old.`]),
     ...verdict.findings.flatMap(({ severity, problem, remedy }) => [
       '',
       `${severity}: ${problem}`,

@@ -1,6 +1,6 @@
 /** How the writer of a backup gets the data from a member. All values are JSON. */
 import type { PartHead } from '../../../host/contract/backup.ts';
-import type { KeptFree } from '../targets/directory-target.ts';
+import type { KeptFree } from '../targets/backup-target.ts';
 import type { BackupSummary } from './manifest.ts';
 
 /** The member ends a session that it has not heard of for this long. */

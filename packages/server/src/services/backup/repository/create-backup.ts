@@ -1,7 +1,6 @@
 /** Takes one backup from a member into a repository. The command and the schedule both do it this way. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { BackupProblem } from '../backup-problem.ts';
-import { DirectoryTarget } from '../targets/directory-target.ts';
 import { type BackupActions, type BegunBackup, SESSION_LEASE_MS } from './backup-feed.ts';
 import { Chunker } from './chunker.ts';
 import { KnownChunks } from './known-chunks.ts';
@@ -15,7 +14,7 @@ import {
   summaryOf,
 } from './manifest.ts';
 import { PackWriter } from './pack-writer.ts';
-import { type BackupRepository, DamagedFile } from './repository.ts';
+import { type BackupRepository, DamagedFile, packPath } from './repository.ts';
 import { RepositoryLock } from './repository-lock.ts';
 
 export interface BackupOrder {
@@ -23,6 +22,8 @@ export interface BackupOrder {
   readonly member: BackupActions;
   readonly isScheduled: boolean;
   readonly allowsGaps: boolean;
+  /** The paths of packs that the backup must not use. */
+  readonly damaged?: readonly string[];
   readonly temporaryDirectory: string;
   readonly progress: (progress: BackupProgress) => void;
   readonly interrupted: AbortSignal;
@@ -67,14 +68,16 @@ export async function createBackup(order: BackupOrder): Promise<BackupSummary> {
 async function write(order: BackupOrder, begun: BegunBackup, lock: RepositoryLock): Promise<BackupSummary> {
   const { repository, isScheduled } = order;
   const { session, keptFree, parts: heads, ...facts } = begun;
-  if (repository.target instanceof DirectoryTarget) repository.target.keptFree = keptFree;
+  repository.target.keepFree?.(keptFree);
+  const { number, earlierIds } = await repository.prepareBackup();
   const sizes = await repository.packSizes();
+  for (const pack of sizes.keys()) if (order.damaged?.includes(packPath(pack))) sizes.delete(pack);
   const known = new KnownChunks(order.temporaryDirectory);
   const packs = new PackWriter(repository, known, sizes);
   const copier = new PartCopier(order, begun, { known, packs });
   const parts: StoredPart[] = [];
   try {
-    const last = await lastBackup(repository, begun.clusterId);
+    const last = await lastBackup(repository, earlierIds, begun.clusterId);
     if (last !== undefined) await known.learn(repository, last, sizes);
     for (const head of heads) parts.push(await copier.copy(head));
     await packs.flush();
@@ -90,22 +93,22 @@ async function write(order: BackupOrder, begun: BegunBackup, lock: RepositoryLoc
   const { gaps, bytes } = copier;
   const summary = { id: newBackupId(facts.takenAtMs), ...facts, isScheduled, gaps, bytes };
   const manifest = { ...summary, writtenBytes: packs.writtenBytes, parts, packs: packs.packs };
-  await repository.add(manifest);
+  await repository.add(manifest, number);
   return summaryOf(manifest);
 }
 
 /** The newest one of this cluster. A restored cluster has none, and much in common with the newest of all. */
 async function lastBackup(
   repository: BackupRepository,
+  newestFirst: readonly string[],
   clusterId: string,
 ): Promise<BackupManifest | undefined> {
   let newest: BackupManifest | undefined;
-  for (const id of (await repository.ids()).reverse()) {
-    const manifest = await repository.manifest(id).catch((error) => {
-      if (!(error instanceof DamagedFile)) throw error;
-    });
-    if (manifest?.clusterId === clusterId) return manifest;
-    newest ??= manifest ?? undefined;
+  for (const id of newestFirst) {
+    const manifest = await repository.tryManifest(id);
+    if (manifest instanceof DamagedFile) continue;
+    if (manifest.clusterId === clusterId) return manifest;
+    newest ??= manifest;
   }
   return newest;
 }

@@ -7,6 +7,10 @@ export const RECIPE_PAGE_CHUNKS = 1024;
 /** A new backup takes no chunk from a pack of which the last one used less than this, so that the pack can expire. */
 export const PACK_USE_MIN = 0.25;
 
+/** After a scheduled backup, at least this much older data is read again, and the files of this many backups are looked for. */
+export const REREAD_BYTES_MIN = 64 * 1024 * 1024;
+export const CHECKED_BACKUPS_MAX = 100;
+
 export const LOCK_RENEWAL_MS = 60_000;
 /** A lock that was not renewed for this long is of a process that has ended. */
 export const LOCK_STALE_MS = 10 * 60_000;

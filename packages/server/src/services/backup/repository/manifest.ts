@@ -4,7 +4,7 @@ import type { ProtocolName } from '@synod/consensus';
 
 /** What `synod backup list` shows. */
 export interface BackupSummary {
-  /** Begins with the time, so ids sort by age. */
+  /** Begins with the time. Labels give the order, because a clock can be wrong. */
   readonly id: string;
   /** Everything that was acknowledged before this time is in the backup, unless a group had no quorum. */
   readonly takenAtMs: number;

@@ -14,12 +14,13 @@ export class PackWriter {
   private readonly known: KnownChunks;
   /** Of the packs that were there before. */
   private readonly sizes: ReadonlyMap<string, number>;
-  private open = newPack();
+  private open: ReturnType<typeof newPack>;
 
   constructor(repository: BackupRepository, known: KnownChunks, sizes: ReadonlyMap<string, number>) {
     this.repository = repository;
     this.known = known;
     this.sizes = sizes;
+    this.open = newPack(repository);
   }
 
   /** Finds each content, or adds it to the open pack. */
@@ -45,7 +46,7 @@ export class PackWriter {
   async flush(): Promise<void> {
     const { name, pieces, bytes } = this.open;
     if (bytes === 0) return;
-    this.open = newPack();
+    this.open = newPack(this.repository);
     this.packs[name]!.bytes = bytes;
     await this.repository.target.write(packPath(name), Buffer.concat(pieces.splice(0)));
     this.writtenBytes += bytes;
@@ -68,6 +69,10 @@ export class PackWriter {
   }
 }
 
-function newPack(): { readonly name: string; readonly pieces: Buffer[]; bytes: number } {
-  return { name: randomBytes(16).toString('hex'), pieces: [], bytes: 0 };
+function newPack({ seal }: BackupRepository): {
+  readonly name: string;
+  readonly pieces: Buffer[];
+  bytes: number;
+} {
+  return { name: seal.keyName + randomBytes(12).toString('hex'), pieces: [], bytes: 0 };
 }

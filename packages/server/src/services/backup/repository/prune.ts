@@ -1,32 +1,34 @@
 /** Removes backups, and the packs that no backup needs. */
+import { TargetRefusal } from '../backup-problem.ts';
 import { type BackupSummary, summaryOf } from './manifest.ts';
 import { PACK_NAME } from './pack-writer.ts';
-import { type BackupRepository, DamagedFile, packPath } from './repository.ts';
+import { type BackupRepository, DamagedFile, LockedBackup, packPath } from './repository.ts';
 import { RepositoryLock } from './repository-lock.ts';
 import { type BackupRetention, expiredOf } from './retention.ts';
 
 export interface Pruned {
   readonly removed: readonly string[];
   readonly freedBytes: number;
-  /** Why no pack was removed. */
-  readonly hindrance?: string;
+  /** Why some backups or packs stay. */
+  readonly hindrance?: string | undefined;
 }
 
 export interface BackupListing {
   /** Oldest first. */
   readonly backups: BackupSummary[];
   readonly damaged: DamagedFile[];
+  /** The ids of the backups that have another key. */
+  readonly locked: string[];
 }
 
 export async function listBackups(repository: BackupRepository): Promise<BackupListing> {
-  const listing: BackupListing = { backups: [], damaged: [] };
-  for (const id of await repository.ids())
-    try {
-      listing.backups.push(summaryOf(await repository.manifest(id)));
-    } catch (error) {
-      if (!(error instanceof DamagedFile)) throw error;
-      listing.damaged.push(error);
-    }
+  const listing: BackupListing = { backups: [], damaged: [], locked: [] };
+  for (const id of await repository.ids()) {
+    const manifest = await repository.tryManifest(id);
+    if (manifest instanceof LockedBackup) listing.locked.push(id);
+    else if (manifest instanceof DamagedFile) listing.damaged.push(manifest);
+    else listing.backups.push(summaryOf(manifest));
+  }
   return listing;
 }
 
@@ -42,32 +44,56 @@ export async function pruneAfter(
   return await prune(repository, expiredOf(alike, retention));
 }
 
-/** Also removes what a backup that was cut short has left. */
-export async function prune(repository: BackupRepository, removed: readonly string[]): Promise<Pruned> {
-  for (const id of removed) await repository.forget(id);
+/** Also removes what a backup that was cut short has left. @param ids oldest first */
+export async function prune(repository: BackupRepository, ids: readonly string[]): Promise<Pruned> {
+  const removed: string[] = [];
+  let refusal: string | undefined;
+  for (const id of ids) {
+    refusal = await refusalOf(repository.forget(id));
+    // The target retains the younger backups too.
+    if (refusal !== undefined) break;
+    removed.push(id);
+  }
+  if (refusal !== undefined && removed.length === 0) return { removed, freedBytes: 0, hindrance: refusal };
   const lock = await RepositoryLock.take(repository.target, 'prune');
+  const { freedBytes, hindrance } = await removeUnusedPacks(repository, lock).finally(() => lock.release());
+  return { removed, freedBytes, hindrance: refusal ?? hindrance };
+}
+
+async function removeUnusedPacks(
+  repository: BackupRepository,
+  lock: RepositoryLock,
+): Promise<Omit<Pruned, 'removed'>> {
   let freedBytes = 0;
+  if (await lock.meets('create'))
+    return { freedBytes, hindrance: 'another backup is being taken, or was killed in the last ten minutes' };
+  const unused = await repository.packSizes();
+  let hasOtherKeys = false;
+  for (const id of await repository.ids()) {
+    const manifest = await repository.tryManifest(id);
+    if (manifest instanceof LockedBackup) hasOtherKeys = true;
+    else if (manifest instanceof DamagedFile)
+      return { freedBytes, hindrance: `${manifest.message}, so nobody knows which packs it needs` };
+    else for (const pack of Object.keys(manifest.packs)) unused.delete(pack);
+  }
+  let hindrance: string | undefined;
+  for (const [pack, bytes] of unused) {
+    const isOurs = !hasOtherKeys || repository.seals.some(({ keyName }) => pack.startsWith(keyName));
+    if (!PACK_NAME.test(pack) || !isOurs) continue;
+    lock.check();
+    const refusal = await refusalOf(repository.target.remove(packPath(pack)));
+    if (refusal === undefined) freedBytes += bytes;
+    hindrance ??= refusal;
+  }
+  return { freedBytes, hindrance };
+}
+
+async function refusalOf(removal: Promise<void>): Promise<string | undefined> {
   try {
-    if (await lock.meets('create'))
-      return {
-        removed,
-        freedBytes,
-        hindrance: 'another backup is being taken, or was killed in the last ten minutes',
-      };
-    const unused = await repository.packSizes();
-    for (const id of await repository.ids())
-      for (const pack of Object.keys((await repository.manifest(id)).packs)) unused.delete(pack);
-    for (const [pack, bytes] of unused) {
-      if (!PACK_NAME.test(pack)) continue;
-      lock.check();
-      await repository.target.remove(packPath(pack));
-      freedBytes += bytes;
-    }
-    return { removed, freedBytes };
+    await removal;
+    return undefined;
   } catch (error) {
-    if (!(error instanceof DamagedFile)) throw error;
-    return { removed, freedBytes, hindrance: `${error.message}, so nobody knows which packs it needs` };
-  } finally {
-    await lock.release();
+    if (!(error instanceof TargetRefusal)) throw error;
+    return `the target does not allow deleting: ${error.message}`;
   }
 }

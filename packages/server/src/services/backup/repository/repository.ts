@@ -1,15 +1,14 @@
 /** The backups in one target: its files, and how they are read (docs/internals/spec/backup.md). */
-import { BackupProblem } from '../backup-problem.ts';
+import { BackupProblem, TargetRefusal } from '../backup-problem.ts';
 import type { BackupTarget } from '../targets/backup-target.ts';
+import { type BackupLabel, labelPath, labelsOf, WITNESS } from './backup-labels.ts';
 import { PACK_BYTES } from './limits.ts';
-import { BACKUP_ID, type BackupManifest, type StoredChunk, type StoredPart } from './manifest.ts';
-import { BackupSeal } from './seal.ts';
+import type { BackupManifest, StoredChunk, StoredPart } from './manifest.ts';
+import { BackupSeal, keyNameOf } from './seal.ts';
 
 const DESCRIPTION = 'repository.json';
 const FORMAT = 'synod backups';
 const VERSION = 1;
-/** Each manifest has an empty file with this ending beside it, so that its loss is noticed. */
-const WITNESS = '.done';
 
 export const packPath = (pack: string): string => `packs/${pack}`;
 const manifestPath = (id: string): string => `backups/${id}`;
@@ -24,17 +23,30 @@ export class DamagedFile extends BackupProblem {
   }
 }
 
+/** A backup has a key that was not given. */
+export class LockedBackup extends DamagedFile {}
+
+export class EmptyTarget extends BackupProblem {}
+
 /** All methods reject with BackupProblem. */
 export class BackupRepository {
   readonly target: BackupTarget;
+  /** For new backups. */
   readonly seal: BackupSeal;
+  /** For reading. The seal that has fitted last comes first. */
+  readonly seals: BackupSeal[];
+  private readonly firstKeyName: string;
+  /** As they were listed last. */
+  private labels: readonly BackupLabel[] = [];
 
-  private constructor(target: BackupTarget, seal: BackupSeal) {
+  private constructor(target: BackupTarget, seals: BackupSeal[], keyCheck: string | null) {
     this.target = target;
-    this.seal = seal;
+    this.seals = keyCheck === null ? [new BackupSeal(undefined)] : seals;
+    this.seal = this.seals[0]!;
+    this.firstKeyName = keyNameOf(keyCheck);
   }
 
-  /** Of the passphrases it takes the one that fits. A new repository gets the first, or none. */
+  /** New backups get the first passphrase. One passphrase must fit the target, so that a wrong key file is noticed. */
   static async open(
     target: BackupTarget,
     passphrases: readonly string[],
@@ -42,33 +54,58 @@ export class BackupRepository {
   ): Promise<BackupRepository> {
     const { address } = target;
     const seals = passphrases.map((passphrase) => new BackupSeal(passphrase));
-    const [first = new BackupSeal(undefined)] = seals;
     const text = await target.read(DESCRIPTION);
-    if (text === undefined) {
-      if ((await new BackupRepository(target, first).ids()).length > 0)
-        throw new DamagedFile(target, DESCRIPTION, 'is missing');
-      if (!creates) throw new BackupProblem(`${address} has no backups`);
-      const description = { format: FORMAT, version: VERSION, keyCheck: first.keyCheck ?? null };
-      await target.write(DESCRIPTION, Buffer.from(`${JSON.stringify(description)}\n`));
-      return new BackupRepository(target, first);
-    }
-    const keyCheck = keyCheckIn(target, text);
+    const keyCheck = text === undefined ? (seals[0]?.keyCheck ?? null) : keyCheckIn(target, text);
     if (keyCheck === null && seals.length > 0 && !mayBePlain)
       throw new BackupProblem(`${address} is not encrypted. Leave the key file out, or use a new target`);
-    const seal =
-      keyCheck === null ? new BackupSeal(undefined) : seals.find((one) => one.keyCheck === keyCheck);
-    if (seal !== undefined) return new BackupRepository(target, seal);
+    if (keyCheck !== null && seals.length === 0)
+      throw new BackupProblem(`${address} is encrypted. Give its key file with ${keyFlag}`);
+    const repository = new BackupRepository(target, seals, keyCheck);
+    const labels = await repository.listLabels();
+    if (text === undefined) {
+      if (labels.length > 0) throw new DamagedFile(target, DESCRIPTION, 'is missing');
+      if (!creates) throw new EmptyTarget(`${address} has no backups`);
+      if (repository.seal.isPublic)
+        throw new BackupProblem(
+          `the key in ${keyFlag} is public. Create a secret key with \`openssl rand -hex 32\``,
+        );
+      await target.write(
+        DESCRIPTION,
+        Buffer.from(`${JSON.stringify({ format: FORMAT, version: VERSION, keyCheck })}\n`),
+      );
+    }
+    const keyNames = [repository.firstKeyName, ...labels.map(({ keyName }) => keyName)];
+    if (keyNames.some((name) => repository.sealNamed(name))) return repository;
     throw new BackupProblem(
-      seals.length === 0
-        ? `${address} is encrypted. Give its key file with ${keyFlag}`
-        : `the key file does not fit ${address}: it has another key than ${DESCRIPTION} names`,
+      `the key file does not fit ${address}. Add the line of the target's key to the file, or use a new target`,
     );
   }
 
   /** Oldest first. */
   async ids(): Promise<string[]> {
-    const names = (await this.target.list('backups')).map(({ name }) => name.replace(WITNESS, ''));
-    return [...new Set(names)].filter((name) => BACKUP_ID.test(name)).sort();
+    return (await this.listLabels()).map(({ id }) => id);
+  }
+
+  /** Gives the number for a new backup, and the backups whose chunks it can share, newest first. Labels the backups of earlier releases. */
+  async prepareBackup(): Promise<{ number: number; earlierIds: string[] }> {
+    const labels = await this.listLabels();
+    let number = 0;
+    for (const label of labels)
+      if (label.number < Infinity) number = label.number;
+      else await this.target.write(labelPath({ ...label, number: ++number }), new Uint8Array());
+    const earlier = labels.filter(({ keyName }) => keyName === this.seal.keyName);
+    return { number: number + 1, earlierIds: earlier.map(({ id }) => id).reverse() };
+  }
+
+  /** Says what to do if the target has backups that anybody can decrypt. */
+  async keyWarning(): Promise<string | undefined> {
+    if (!this.seals.some(({ isPublic }) => isPublic)) return undefined;
+    const last = (await this.listLabels()).findLast(({ keyName }) => this.sealNamed(keyName)?.isPublic);
+    if (last === undefined) return undefined;
+    const first = this.seal.isPublic
+      ? 'Put the output of `openssl rand -hex 32` first in the key file. '
+      : '';
+    return `Anybody can decrypt the backups up to ${last.id}, because their key is a line of the key file that is no secret. ${first}Take a new backup, and remove the older ones with \`synod backup prune\`.`;
   }
 
   /** The backup whose id begins with this text. Empty: the newest. */
@@ -84,22 +121,43 @@ export class BackupRepository {
   }
 
   async manifest(id: string): Promise<BackupManifest> {
-    const path = manifestPath(id);
-    const stored = await this.target.read(path);
-    const json = stored && this.seal.open(stored, path, 0);
-    if (json === undefined) throw new DamagedFile(this.target, path, stored ? 'is damaged' : 'is missing');
-    return JSON.parse(json.toString());
+    const manifest = await this.tryManifest(id);
+    if (manifest instanceof DamagedFile) throw manifest;
+    return manifest;
   }
 
-  async add(manifest: BackupManifest): Promise<void> {
+  async tryManifest(id: string): Promise<BackupManifest | DamagedFile> {
+    const { target } = this;
+    const path = manifestPath(id);
+    const label = this.labels.find((one) => one.id === id);
+    if (label !== undefined && this.sealNamed(label.keyName) === undefined)
+      return new LockedBackup(target, path, 'has another key. Add the line of that key to the key file');
+    try {
+      const stored = await target.read(path);
+      const json = stored && this.unseal(stored, path, 0);
+      return json
+        ? JSON.parse(json.toString())
+        : new DamagedFile(target, path, stored ? 'is damaged' : 'is missing');
+    } catch (error) {
+      if (!(error instanceof TargetRefusal)) throw error;
+      return new DamagedFile(target, path, `cannot be read (${error.message})`);
+    }
+  }
+
+  async add(manifest: BackupManifest, number: number): Promise<void> {
+    const { target, seal } = this;
     const path = manifestPath(manifest.id);
-    await this.target.write(path, this.seal.close(Buffer.from(JSON.stringify(manifest)), path, 0));
-    await this.target.write(path + WITNESS, new Uint8Array());
+    await target.write(labelPath({ id: manifest.id, number, keyName: seal.keyName }), new Uint8Array());
+    await target.write(path, seal.close(Buffer.from(JSON.stringify(manifest)), path, 0));
+    await target.write(path + WITNESS, new Uint8Array());
   }
 
   async forget(id: string): Promise<void> {
     await this.target.remove(manifestPath(id) + WITNESS);
     await this.target.remove(manifestPath(id));
+    const label = this.labels.find((one) => one.id === id);
+    // A label can be younger than its backup, and so be retained for longer. It does no harm by itself.
+    if (label !== undefined) await this.target.remove(labelPath(label)).catch(() => {});
   }
 
   /** By name. */
@@ -137,8 +195,31 @@ export class BackupRepository {
     }
   }
 
+  private async listLabels(): Promise<readonly BackupLabel[]> {
+    const files = await this.target.list('backups');
+    this.labels = labelsOf(
+      files.map(({ name }) => name),
+      this.firstKeyName,
+    );
+    return this.labels;
+  }
+
+  private sealNamed(name: string): BackupSeal | undefined {
+    return this.seals.find(({ keyName }) => keyName === name);
+  }
+
+  private unseal(stored: Buffer, path: string, offset: number): Buffer | undefined {
+    for (const [place, seal] of this.seals.entries()) {
+      const content = seal.open(stored, path, offset);
+      if (content === undefined) continue;
+      this.seals.unshift(...this.seals.splice(place, 1));
+      return content;
+    }
+    return undefined;
+  }
+
   private async fetch(pack: string, chunks: StoredChunk[], into: Map<StoredChunk, Buffer>): Promise<void> {
-    const { target, seal } = this;
+    const { target } = this;
     const path = packPath(pack);
     const start = Math.min(...chunks.map(([, , offset]) => offset));
     const end = Math.max(...chunks.map(([, , offset, length]) => offset + length));
@@ -146,8 +227,8 @@ export class BackupRepository {
     if (stored === undefined) throw new DamagedFile(target, path, 'is missing');
     for (const chunk of chunks) {
       const [id, , offset, length] = chunk;
-      const content = seal.open(stored.subarray(offset - start, offset - start + length), path, offset);
-      if (content === undefined || seal.idOf(content) !== id)
+      const content = this.unseal(stored.subarray(offset - start, offset - start + length), path, offset);
+      if (content === undefined || this.seals[0]!.idOf(content) !== id)
         throw new DamagedFile(target, path, `is damaged in the ${length} bytes from offset ${offset}`);
       into.set(chunk, content);
     }

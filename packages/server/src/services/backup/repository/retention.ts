@@ -29,9 +29,10 @@ export function parseRetention(text: string): BackupRetention | undefined {
 /**
  * Each cluster counts alone, so that a new and empty one never displaces the backups of a lost one. Nor does a backup
  * with gaps or without a quorum displace a whole one.
+ * @param backups oldest first
  */
 export function expiredOf(backups: readonly BackupSummary[], retention: BackupRetention): string[] {
-  const newestFirst = backups.toSorted((one, other) => other.takenAtMs - one.takenAtMs);
+  const newestFirst = backups.toReversed();
   const kept = new Set<string>();
   for (const ofCluster of Map.groupBy(newestFirst, ({ clusterId }) => clusterId).values()) {
     const whole = ofCluster.filter(({ gaps, withoutQuorum }) => gaps.length + withoutQuorum.length === 0);

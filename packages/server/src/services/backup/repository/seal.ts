@@ -17,6 +17,7 @@ import {
   type KeyObject,
 } from 'node:crypto';
 import { constants, crc32, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import { isPublicLine } from '../../../base/flags/passphrase-file.ts';
 
 const FORM = { plain: 1, zstd: 2 } as const;
 const CIPHER = 'aes-256-gcm';
@@ -28,15 +29,19 @@ const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 export class BackupSeal {
   /** Tells keys apart, and reveals nothing of them. Undefined: there is no key. */
   readonly keyCheck: string | undefined;
+  readonly keyName: string;
+  /** Anybody can know the key. */
+  readonly isPublic: boolean;
   private readonly passphrase: string | undefined;
   private readonly idKey: KeyObject | undefined;
   private last: { readonly path: string; readonly key: KeyObject } | undefined;
 
   constructor(passphrase: string | undefined) {
     this.passphrase = passphrase;
-    if (passphrase === undefined) return;
-    this.keyCheck = derive(passphrase, 'check').toString('hex');
-    this.idKey = createSecretKey(derive(passphrase, 'ids'));
+    this.keyCheck = passphrase && derive(passphrase, 'check').toString('hex');
+    this.keyName = keyNameOf(this.keyCheck);
+    this.isPublic = isPublicLine(passphrase ?? '');
+    if (passphrase !== undefined) this.idKey = createSecretKey(derive(passphrase, 'ids'));
   }
 
   /** With a key, nobody else can tell whether a backup has some known content. */
@@ -87,6 +92,11 @@ export class BackupSeal {
       this.last = { path, key: createSecretKey(derive(passphrase, `file ${path}`)) };
     return this.last.key;
   }
+}
+
+/** The names of labels and packs contain this. */
+export function keyNameOf(keyCheck: string | null | undefined): string {
+  return keyCheck?.slice(0, 8) ?? '00000000';
 }
 
 function derive(passphrase: string, purpose: string): Buffer {

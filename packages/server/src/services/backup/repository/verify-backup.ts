@@ -1,15 +1,16 @@
 /** Reads everything that a restore would read, and names each file that is not as it was written. */
-import { type BackupRepository, DamagedFile, packPath } from './repository.ts';
+import { type BackupRepository, DamagedFile, LockedBackup, packPath } from './repository.ts';
 
-/** Resolves to one finding for each damaged file. */
+/** Resolves to one finding for each damaged file. With `onlyPacks`, the data in other packs is not read. */
 export async function verifyBackup(
   repository: BackupRepository,
   id: string,
   progress: (share: number) => void,
+  onlyPacks?: ReadonlySet<string>,
 ): Promise<DamagedFile[]> {
   const damaged = new Map<string, DamagedFile>();
   const note = (error: unknown): undefined => {
-    if (!(error instanceof DamagedFile)) throw error;
+    if (!(error instanceof DamagedFile) || error instanceof LockedBackup) throw error;
     if (!damaged.has(error.path)) damaged.set(error.path, error);
   };
   const manifest = await repository.manifest(id).catch(note);
@@ -20,7 +21,7 @@ export async function verifyBackup(
     const chunks = (await repository.page(page).catch(note)) ?? [];
     for (const [pack, ofPack] of Map.groupBy(chunks, ([, pack]) => pack))
       try {
-        if (damaged.has(packPath(pack))) continue;
+        if (damaged.has(packPath(pack)) || onlyPacks?.has(pack) === false) continue;
         for await (const { length } of repository.contents(ofPack)) {
           bytes += length;
           progress(bytes / manifest.bytes);

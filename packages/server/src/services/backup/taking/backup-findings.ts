@@ -1,7 +1,8 @@
 /** What `synod health` says about backups. */
+import { counted } from '@synod/dashboard/text/quantities.ts';
 import { type HealthFinding, warning } from '../../../host/health.ts';
 import type { BackupSettings } from '../../../host/member-config.ts';
-import { type BackupEvent, lastWhole } from './backup-history.ts';
+import { ageOfBackupMs, type BackupEvent, lastWhole } from './backup-history.ts';
 
 export function backupFindings(
   events: readonly BackupEvent[],
@@ -18,6 +19,8 @@ export function backupFindings(
         'Remove the cause. The cluster tries again by itself.',
       ),
     );
+  const reported = events.find(({ report, target }) => report && target === schedule?.target);
+  if (reported !== undefined) findings.push(...targetFindings(reported));
   const last = lastWhole(events);
   const remedy =
     schedule === undefined
@@ -25,9 +28,39 @@ export function backupFindings(
       : 'Give every member the same `--backup-target`, and see the log of the leader.';
   if (ageMsMax === undefined) return findings;
   if (last === undefined) findings.push(warning('The cluster has no backup.', remedy));
+  else if (ageOfBackupMs(last, nowMs) === undefined)
+    findings.push(
+      warning(
+        `The age of the last backup is unknown, because its time lies in the future: ${new Date(last.atMs).toISOString()}.`,
+        `Correct the clocks of the members${schedule === undefined ? ', and run `synod backup create TARGET`' : ''}.`,
+      ),
+    );
   else if (nowMs - last.atMs > ageMsMax)
     findings.push(
       warning(`The last backup is overdue. It is of ${new Date(last.atMs).toISOString()}.`, remedy),
     );
+  return findings;
+}
+
+export function targetFindings({ target, member, report }: BackupEvent): HealthFinding[] {
+  const { missingId, check, keyWarning, troubles = [] } = report ?? {};
+  const create = `\`synod backup create ${target}\``;
+  const findings = troubles.map((trouble) => warning(`${trouble}.`, `Remove the cause, and run ${create}.`));
+  if (missingId !== undefined)
+    findings.push(
+      warning(
+        `The backup ${missingId} is not in ${target}, as ${member} sees it.`,
+        `Check that all members have the same share mounted there. If the backup is gone for good, run ${create} on ${member}.`,
+      ),
+    );
+  if (check?.unrestorable !== undefined)
+    findings.push(
+      warning(
+        `${counted(check.unrestorable.count, 'backup')} cannot be restored: ${check.unrestorable.cause}.`,
+        `Find them with \`synod backup verify ${target} --all\`, and remove them with \`synod backup prune\`. Then run ${create}.`,
+      ),
+    );
+  if (keyWarning !== undefined)
+    findings.push(warning(`Some backups in ${target} are not protected.`, keyWarning));
   return findings;
 }

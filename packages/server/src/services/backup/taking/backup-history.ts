@@ -9,13 +9,17 @@ import { askAll, question } from '@synod/coordination/control/questions.ts';
 import { replaceFile } from '@synod/network/files/durable-files.ts';
 import { membersOf } from '../../../host/health.ts';
 import type { Host } from '../../../host/host.ts';
+import type { TargetCheck } from '../repository/check-target.ts';
 import type { BackupProgress } from '../repository/create-backup.ts';
-import { HISTORY_ENTRIES_MAX } from './limits.ts';
+import type { BackupSummary } from '../repository/manifest.ts';
+import { BACKUP_SKEW_MS_MAX, HISTORY_ENTRIES_MAX, HISTORY_TEXT_LENGTH_MAX } from './limits.ts';
 
 export interface BackupEvent {
   /** Of the backup, or random. */
   readonly id: string;
   readonly atMs: number;
+  /** Orders the events. It is `atMs`, or just above the order of all events before it. Earlier releases leave it out. */
+  readonly order?: number;
   readonly target: string;
   readonly member: string;
   readonly isScheduled: boolean;
@@ -23,6 +27,17 @@ export interface BackupEvent {
   readonly problem?: string | undefined;
   readonly bytes: number;
   readonly writtenBytes: number;
+  readonly report?: TargetReport;
+}
+
+/** What a scheduled backup has learnt of its target. */
+export interface TargetReport {
+  /** An earlier backup that the target should have. */
+  readonly missingId?: string | undefined;
+  readonly check?: TargetCheck | undefined;
+  /** What failed after the backup was written. */
+  readonly troubles: readonly string[];
+  readonly keyWarning?: string | undefined;
 }
 
 export interface KnownBackups {
@@ -37,10 +52,36 @@ const HISTORY = question<readonly BackupEvent[], KnownBackups>('backup-history',
 const FILE = 'backups.json';
 const VERSION = 1;
 
-/** When the newest whole backup of the cluster was begun, by the wall clock. Undefined: there was none. Needs no leader. */
-export async function lastBackupMs({ members, service }: Host): Promise<number | undefined> {
-  const known = await members.ask(service.memberId, HISTORY, []);
-  return lastWhole(known.events)?.atMs;
+/** The ages of the cluster's newest whole backup and newest verified backup. Needs no leader. */
+export async function backupAges({ members, service }: Host) {
+  const { events } = await members.ask(service.memberId, HISTORY, []);
+  const secondsOf = (event: BackupEvent | undefined) => {
+    const ageMs = event && ageOfBackupMs(event, Date.now());
+    return ageMs && Math.round(ageMs / 1000);
+  };
+  return {
+    backupAgeSeconds: secondsOf(lastWhole(events)),
+    verifiedBackupAgeSeconds: secondsOf(lastVerified(events)),
+  };
+}
+
+/** Undefined: the event lies in the future, so a clock was or is wrong. */
+export function ageOfBackupMs({ atMs }: BackupEvent, nowMs: number): number | undefined {
+  return atMs > nowMs + BACKUP_SKEW_MS_MAX ? undefined : Math.max(0, nowMs - atMs);
+}
+
+export function eventOfBackup(summary: BackupSummary, target: string): BackupEvent {
+  const { id, takenAtMs: atMs, member, isScheduled, bytes, writtenBytes, gaps } = summary;
+  const problem =
+    gaps.length === 0 ? undefined : `it lacks ${gaps.join('; ')}`.slice(0, HISTORY_TEXT_LENGTH_MAX);
+  return { id, atMs, target, member, isScheduled, problem, bytes, writtenBytes };
+}
+
+/** Damage that was found later may be in the same files, and so undoes a verification. */
+export function lastVerified(events: readonly BackupEvent[]): BackupEvent | undefined {
+  const checked = events.filter(({ report }) => report?.check);
+  const damaged = checked.findIndex(({ id, report }) => report?.check?.verifiedId !== id);
+  return lastWhole(damaged < 0 ? checked : checked.slice(0, damaged));
 }
 
 export function lastWhole(events: readonly BackupEvent[]): BackupEvent | undefined {
@@ -72,7 +113,12 @@ export class BackupHistory implements KnownBackups {
   }
 
   async add(event: BackupEvent): Promise<void> {
-    await this.merge([event]);
+    const { id, target, problem, bytes, writtenBytes } = event;
+    if (problem !== undefined && event.isScheduled)
+      this.host.log.error(`the scheduled backup failed: ${problem}`, { target });
+    else this.host.log.info('a backup is complete', { id, target, bytes, 'written-bytes': writtenBytes });
+    const order = Math.max(event.atMs, ...this.events.map((earlier) => orderOf(earlier) + 1));
+    await this.merge([{ ...event, order }]);
     await this.exchange();
   }
 
@@ -102,10 +148,14 @@ export class BackupHistory implements KnownBackups {
   }
 }
 
+function orderOf({ order, atMs }: BackupEvent): number {
+  return order ?? atMs;
+}
+
 /** Failures do not displace successes, and backups by hand do not displace scheduled ones. */
 function merged(events: readonly BackupEvent[]): BackupEvent[] {
   const newestFirst = (one: BackupEvent, other: BackupEvent) =>
-    other.atMs - one.atMs || one.id.localeCompare(other.id);
+    orderOf(other) - orderOf(one) || one.id.localeCompare(other.id);
   const unique = [...new Map(events.map((event) => [event.id, event])).values()].sort(newestFirst);
   const kinds = Map.groupBy(unique, ({ problem, isScheduled }) => `${problem === undefined} ${isScheduled}`);
   return [...kinds.values()].flatMap((kind) => kind.slice(0, HISTORY_ENTRIES_MAX)).sort(newestFirst);

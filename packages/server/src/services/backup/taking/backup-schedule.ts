@@ -1,15 +1,16 @@
-/** The backups that the leader of group 0 takes by itself. A thread hashes, compresses and writes them. */
+/** The backups that the leader of group 0 takes by itself. */
 import { randomUUID } from 'node:crypto';
-import { extname } from 'node:path';
+import { isAbsolute } from 'node:path';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
+import { durationText } from '@synod/dashboard/text/quantities.ts';
+import { type HealthFinding, warning } from '../../../host/health.ts';
 import type { Host } from '../../../host/host.ts';
 import type { BackupPlan } from '../../../host/member-config.ts';
 import { BackupProblem, OWN_STORE_PROBLEM } from '../backup-problem.ts';
-import type { BackupEvent, BackupHistory } from './backup-history.ts';
-import type { BackupThreadData, FromBackupThread, ToBackupThread } from './backup-worker.ts';
-import { CLEAN_UP_MS, FAILURE_PAUSE_FIRST_MS, FAILURE_PAUSE_LAST_MS, SCHEDULE_POLL_MS } from './limits.ts';
-
-type Act = (action: string, input: object) => Promise<object>;
+import { targetFindings } from './backup-findings.ts';
+import { ageOfBackupMs, type BackupEvent, type BackupHistory, eventOfBackup } from './backup-history.ts';
+import { type BackupJob, type BackupOutcome, BackupProcess, type CallsOfSchedule } from './backup-process.ts';
+import { FAILURE_PAUSE_FIRST_MS, FAILURE_PAUSE_LAST_MS, SCHEDULE_POLL_MS, TARGET_SLOW_MS } from './limits.ts';
 
 export class BackupSchedule {
   /** Since the member started. */
@@ -17,16 +18,18 @@ export class BackupSchedule {
   private readonly host: Host;
   private readonly plan: BackupPlan;
   private readonly history: BackupHistory;
-  private readonly act: Act;
-  private readonly stopping = new AbortController();
+  private readonly act: CallsOfSchedule['act'];
   private timer: NodeJS.Timeout | undefined;
   private working: Promise<void> | undefined;
+  private process: BackupProcess | undefined;
+  private isStopped = false;
 
-  constructor(host: Host, plan: BackupPlan, history: BackupHistory, act: Act) {
+  constructor(host: Host, plan: BackupPlan, history: BackupHistory, act: CallsOfSchedule['act']) {
     this.host = host;
     this.plan = plan;
     this.history = history;
     this.act = act;
+    host.checks.ofMember.push(() => this.findings());
   }
 
   begin(): void {
@@ -39,72 +42,87 @@ export class BackupSchedule {
 
   async stop(): Promise<void> {
     clearInterval(this.timer);
-    this.stopping.abort();
+    this.isStopped = true;
+    this.process?.interrupt();
     await this.working;
+  }
+
+  private findings(): HealthFinding[] {
+    const { target, intervalMs } = this.plan;
+    const waitedMs = this.process?.waitedMs() ?? 0;
+    if (waitedMs < Math.min(intervalMs / 2, TARGET_SLOW_MS)) return [];
+    return [
+      warning(
+        `Its backup has waited ${durationText(waitedMs / 1000)} for an answer from ${target}.`,
+        'Repair the mount or the network, or set another `backup-target`.',
+      ),
+    ];
   }
 
   private async takeIfDue(): Promise<void> {
     const { host, plan, history } = this;
     const isOurTurn = () =>
-      host.service.status().leader === host.service.memberId && isDue(history.events, plan, Date.now());
+      !this.isStopped &&
+      host.service.status().leader === host.service.memberId &&
+      isDue(history.events, plan, Date.now());
     // A former leader may have taken it, or be taking it.
     if (!isOurTurn() || (await history.exchange()).running !== undefined || !isOurTurn()) return;
     const { name: member } = host.config;
+    const { target } = plan;
+    const atMs = Date.now();
     history.running = { member, doing: 'beginning', share: 0, bytes: 0, writtenBytes: 0 };
     try {
-      // The member was started in a shell that had sourced `admin.env`.
-      if (
-        /^s3:/i.test(plan.target) &&
-        host.passwords.isLoginSecret(ROOT, plan.variables['AWS_SECRET_ACCESS_KEY'] ?? '')
-      )
-        throw new BackupProblem(OWN_STORE_PROBLEM);
-      await this.runThread();
-      if (history.events.find(({ isScheduled }) => isScheduled)?.problem !== undefined) this.failures++;
+      const { summary, ...report } = await this.take();
+      const event = { ...eventOfBackup(summary, target), atMs, member, report };
+      const isDamaged = report.check !== undefined && report.check.verifiedId !== summary.id;
+      await this.record(isDamaged ? { ...event, problem: report.check?.unrestorable?.cause } : event);
     } catch (error) {
-      if (this.stopping.signal.aborted) return;
-      const { target } = plan;
-      const problem = (error as Error).message;
-      this.failures++;
-      host.log.error(`the scheduled backup failed: ${problem}`, { target });
-      const event = { id: randomUUID(), atMs: Date.now(), target, member, isScheduled: true, problem };
-      await history.add({ ...event, bytes: 0, writtenBytes: 0 });
+      if (this.isStopped) return;
+      const event = { id: randomUUID(), atMs: Date.now(), target, member, isScheduled: true };
+      await this.record({ ...event, problem: (error as Error).message, bytes: 0, writtenBytes: 0 });
     } finally {
       history.running = undefined;
     }
   }
 
-  private async runThread(): Promise<void> {
-    const { host, history } = this;
-    const { signal } = this.stopping;
-    const { Worker } = await import('node:worker_threads');
-    signal.throwIfAborted();
-    const workerData: BackupThreadData = { plan: this.plan, temporaryDirectory: host.config.dataDirectory };
-    const source = new URL(`./backup-worker${extname(import.meta.filename)}`, import.meta.url);
-    const worker = new Worker(source, { workerData });
-    const tell = (message: ToBackupThread): void => worker.postMessage(message);
-    const ended = Promise.withResolvers<void>();
-    const interrupt = (): void => {
-      tell({ kind: 'interrupt' });
-      setTimeout(ended.resolve, CLEAN_UP_MS).unref();
+  private take(): Promise<BackupOutcome> {
+    const { host, plan, history, act } = this;
+    const { name: member, dataDirectory: temporaryDirectory } = host.config;
+    // The member was started in a shell that had sourced `admin.env`.
+    if (host.passwords.isLoginSecret(ROOT, plan.variables['AWS_SECRET_ACCESS_KEY'] ?? ''))
+      throw new BackupProblem(OWN_STORE_PROBLEM);
+    const job = { plan, temporaryDirectory, ...expectationsOf(history.events, plan.target, member) };
+    const progress: CallsOfSchedule['progress'] = (now) => {
+      history.running &&= { member, ...now };
     };
-    signal.addEventListener('abort', interrupt);
-    worker.on('error', ended.reject).on('message', (message: FromBackupThread) => {
-      if (message.kind === 'done') ended.resolve();
-      else if (message.kind === 'warning') host.log.warn(message.text);
-      else if (message.kind === 'progress') history.running &&= { ...history.running, ...message.progress };
-      else
-        this.act(message.action, message.input).then(
-          (output) => tell({ kind: 'answer', number: message.number, output }),
-          (error: Error) => tell({ kind: 'answer', number: message.number, error: error.message }),
-        );
+    this.process = new BackupProcess(job, { act, progress }, host.log);
+    return this.process.outcome.finally(() => {
+      this.process = undefined;
     });
-    try {
-      await ended.promise;
-    } finally {
-      signal.removeEventListener('abort', interrupt);
-      await worker.terminate();
-    }
   }
+
+  private record(event: BackupEvent): Promise<void> {
+    if (event.problem !== undefined) this.failures++;
+    for (const { problem, remedy } of targetFindings(event)) this.host.log.warn(`${problem} ${remedy}`);
+    return this.history.add(event);
+  }
+}
+
+/** What the cluster knows of a target. @param events newest first */
+export function expectationsOf(
+  events: readonly BackupEvent[],
+  target: string,
+  member: string,
+): Omit<BackupJob, 'plan' | 'temporaryDirectory'> {
+  const written = events.filter((event) => event.target === target && event.bytes > 0);
+  const sinceScheduled = written.slice(0, written.findIndex(({ isScheduled }) => isScheduled) + 1);
+  return {
+    // Members that share no mount each begin with an empty directory.
+    mayCreate: !isAbsolute(target) || !written.some((event) => event.isScheduled && event.member === member),
+    expectedIds: sinceScheduled.map(({ id, report }) => report?.missingId ?? id),
+    lastId: written[0]?.id ?? '',
+    lastCheck: written.find(({ report }) => report?.check)?.report?.check ?? { damaged: [] },
+  };
 }
 
 /** @param events newest first */
@@ -113,14 +131,16 @@ export function isDue(
   { target, intervalMs }: Pick<BackupPlan, 'target' | 'intervalMs'>,
   nowMs: number,
 ): boolean {
-  const scheduled = events.filter((event) => event.isScheduled && event.target === target);
+  const ofTarget = events.filter((event) => event.target === target);
+  const scheduled = ofTarget.filter(({ isScheduled }) => isScheduled);
   const [last] = scheduled;
   if (last === undefined) return true;
   const newest = events.find(({ isScheduled }) => isScheduled)!;
-  // Health warns of a failure at a former target until a backup succeeds.
-  if (newest !== last && newest.problem !== undefined && nowMs > newest.atMs) return true;
+  // A warning lasts until the next scheduled backup. The operator may have ended its cause, with another target or a backup by hand.
+  if (newest !== ofTarget[0] && (newest.problem !== undefined || targetFindings(newest).length > 0))
+    return true;
   const success = scheduled.findIndex(({ problem }) => problem === undefined);
   const failures = success < 0 ? scheduled.length : success;
   const pauseMs = Math.min(FAILURE_PAUSE_FIRST_MS * 2 ** (failures - 1), FAILURE_PAUSE_LAST_MS, intervalMs);
-  return nowMs - last.atMs >= (failures === 0 ? intervalMs : pauseMs);
+  return (ageOfBackupMs(last, nowMs) ?? Infinity) >= (failures === 0 ? intervalMs : pauseMs);
 }

@@ -8,7 +8,7 @@ import { membersOf } from '../../../host/health.ts';
 import type { Host } from '../../../host/host.ts';
 import { BackupProblem } from '../backup-problem.ts';
 import { type BegunBackup, SESSION_LEASE_MS } from '../repository/backup-feed.ts';
-import type { KeptFree } from '../targets/directory-target.ts';
+import type { KeptFree } from '../targets/backup-target.ts';
 import { type CaptureTerms, ClusterCapture, FALLBACKS, LackingData } from './cluster-capture.ts';
 import { BEGIN_MS_MAX } from './limits.ts';
 import { SESSION, type SessionCall } from './member-backups.ts';

@@ -1,67 +1,106 @@
-/** The thread of one scheduled backup. It fails by throwing. */
-import { parentPort, workerData } from 'node:worker_threads';
+/** The program of one scheduled backup: it writes the backup, verifies it and prunes the target. */
+import { readFileSync, statSync } from 'node:fs';
+import { passphrasesIn } from '../../../base/flags/passphrase-file.ts';
+import { CallChannel, type ChannelLetter } from '../../../engine/threads/call-channel.ts';
 import type { BackupPlan } from '../../../host/member-config.ts';
+import { BackupProblem } from '../backup-problem.ts';
 import { actionsOver } from '../repository/backup-feed.ts';
-import { type BackupProgress, createBackup } from '../repository/create-backup.ts';
+import { checkTarget } from '../repository/check-target.ts';
+import { createBackup } from '../repository/create-backup.ts';
 import { pruneAfter } from '../repository/prune.ts';
-import { BackupRepository } from '../repository/repository.ts';
+import { BackupRepository, EmptyTarget } from '../repository/repository.ts';
 import { parseRetention } from '../repository/retention.ts';
+import type { BackupTarget } from '../targets/backup-target.ts';
 import { openTarget } from '../targets/open-target.ts';
+import type { BackupJob, BackupOutcome, CallsOfBackupWorker, CallsOfSchedule } from './backup-process.ts';
 
-export interface BackupThreadData {
-  readonly plan: BackupPlan;
-  readonly temporaryDirectory: string;
+const interruption = new AbortController();
+const schedule = new CallChannel<CallsOfSchedule>({
+  served: { run, interrupt: () => interruption.abort() } satisfies CallsOfBackupWorker,
+  errorClasses: [],
+  post: (letters) => process.send!(letters, undefined, {}, () => {}),
+});
+
+process.title = 'synod backup';
+process.on('message', (letters: ChannelLetter[]) => schedule.receive(letters));
+// A terminal and some service managers signal all processes of a member.
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});
+// An orderly exit would wait for a hanging mount.
+process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
+
+async function run(job: BackupJob): Promise<BackupOutcome> {
+  const { plan, temporaryDirectory, lastCheck } = job;
+  const repository = await openRepository(job);
+  const missingId = missingIn(await repository.ids(), job);
+  const summary = await createBackup({
+    repository,
+    member: actionsOver(schedule.remote.act),
+    isScheduled: true,
+    // One lost file must not leave everything else without backups. Such a backup counts as failed.
+    allowsGaps: true,
+    damaged: lastCheck.damaged,
+    temporaryDirectory,
+    progress: schedule.tell.progress,
+    interrupted: interruption.signal,
+  });
+  const { id, bytes, writtenBytes } = summary;
+  const troubles: string[] = [];
+  const note = (what: string) => (error: Error) => void troubles.push(`${what}: ${error.message}`);
+  schedule.tell.progress({ doing: 'verifying', share: 1, bytes, writtenBytes });
+  const share = plan.intervalMs / plan.verifyPeriodMs;
+  const check =
+    plan.verifyPeriodMs === 0
+      ? undefined
+      : await checkTarget(repository, { id, share, last: lastCheck }).catch(
+          note('The last backup could not be verified'),
+        );
+  // A backup that may be damaged must not displace a sound one.
+  if (plan.verifyPeriodMs === 0 || check?.verifiedId === id) {
+    const pruned = await pruneAfter(repository, summary, parseRetention(plan.retention)).catch(
+      note('Old backups could not be removed'),
+    );
+    if (pruned?.hindrance) schedule.tell.log(`not all old backups are removed: ${pruned.hindrance}`);
+  }
+  return { summary, missingId, check, troubles, keyWarning: await repository.keyWarning() };
 }
 
-export type FromBackupThread =
-  | { readonly kind: 'call'; readonly number: number; readonly action: string; readonly input: object }
-  | { readonly kind: 'progress'; readonly progress: BackupProgress }
-  | { readonly kind: 'warning'; readonly text: string }
-  | { readonly kind: 'done' };
+function missingIn(ids: readonly string[], { expectedIds, lastId }: BackupJob): string | undefined {
+  // A leader may have pruned the expected backup, and died before it recorded its own.
+  const hasSuccessor = (ids.at(-1) ?? '') > lastId;
+  return hasSuccessor || expectedIds.some((id) => ids.includes(id)) ? undefined : expectedIds.at(-1);
+}
 
-export type ToBackupThread =
-  | { readonly kind: 'answer'; readonly number: number; readonly output?: object; readonly error?: string }
-  | { readonly kind: 'interrupt' };
+async function openRepository({ plan, mayCreate }: BackupJob): Promise<BackupRepository> {
+  const target = watched(openTarget(plan.target, process.env));
+  return await BackupRepository.open(target, passphrasesOf(plan), { creates: mayCreate }).catch((error) => {
+    if (!(error instanceof EmptyTarget)) throw error;
+    throw new BackupProblem(
+      `${plan.target} is empty or gone, although this member has written backups to it. Mount it again. To start afresh, run \`synod backup create\` for this target on this member`,
+    );
+  });
+}
 
-const { plan, temporaryDirectory } = workerData as BackupThreadData;
-const tell = (message: FromBackupThread): void => parentPort!.postMessage(message);
-const interruption = new AbortController();
-const calls = new Map<number, PromiseWithResolvers<unknown>>();
-let callCount = 0;
+/** The key file may have changed since the member started. It may also have been a pipe. */
+function passphrasesOf({ keyFile, passphrases }: BackupPlan): readonly string[] {
+  if (passphrases.length > 0 && !statSync(keyFile, { throwIfNoEntry: false })?.isFile()) return passphrases;
+  return passphrasesIn(
+    { text: keyFile, origin: '--backup-key-file' },
+    { readFile: readFileSync, workingDirectory: '' },
+  );
+}
 
-parentPort!.on('message', (message: ToBackupThread) => {
-  if (message.kind === 'interrupt') return interruption.abort();
-  const call = calls.get(message.number)!;
-  calls.delete(message.number);
-  if (message.error === undefined) call.resolve(message.output);
-  else call.reject(new Error(message.error));
-});
-
-const member = actionsOver((action, input) => {
-  const call = Promise.withResolvers();
-  calls.set(++callCount, call);
-  tell({ kind: 'call', number: callCount, action, input });
-  return call.promise;
-});
-
-const target = openTarget(plan.target, plan.variables);
-const repository = await BackupRepository.open(target, plan.passphrases, { creates: true });
-const summary = await createBackup({
-  repository,
-  member,
-  isScheduled: true,
-  // One lost file must not leave everything else without backups. Such a backup counts as failed.
-  allowsGaps: true,
-  temporaryDirectory,
-  progress: (progress) => tell({ kind: 'progress', progress }),
-  interrupted: interruption.signal,
-});
-await member.record({ summary, target: plan.target });
-// The backup is whole, so this is no reason to take it again.
-const hindrance = await pruneAfter(repository, summary, parseRetention(plan.retention)).then(
-  (pruned) => pruned.hindrance,
-  (error: Error) => error.message,
-);
-if (hindrance !== undefined)
-  tell({ kind: 'warning', text: `the space of old backups is not freed: ${hindrance}` });
-tell({ kind: 'done' });
+/** The member hears of each request first, because a hanging mount can block this whole process. */
+function watched(target: BackupTarget): BackupTarget {
+  async function watch<Result>(request: () => Promise<Result>): Promise<Result> {
+    const number = await schedule.remote.beginRequest();
+    return await request().finally(() => schedule.tell.endRequest(number));
+  }
+  return {
+    address: target.address,
+    keepFree: (space) => target.keepFree?.(space),
+    list: (folder) => watch(() => target.list(folder)),
+    read: (path, span) => watch(() => target.read(path, span)),
+    write: (path, bytes) => watch(() => target.write(path, bytes)),
+    remove: (path) => watch(() => target.remove(path)),
+  };
+}

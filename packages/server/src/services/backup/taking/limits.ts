@@ -18,11 +18,17 @@ export const STORE_CHUNK_BYTES = 8 * 1024;
 export const HISTORY_ENTRIES_MAX = 20;
 /** Members compare their histories this often, and whenever one changes. */
 export const HISTORY_EXCHANGE_MS = 60_000;
+export const HISTORY_TEXT_LENGTH_MAX = 2_000;
 
 export const SCHEDULE_POLL_MS = 1_000;
 /** The pause after a scheduled backup has failed doubles from the first to the last value. */
 export const FAILURE_PAUSE_FIRST_MS = 10_000;
 export const FAILURE_PAUSE_LAST_MS = 3_600_000;
+/** Health warns of a request that the target has not answered for the first time, and the backup fails after the second. */
+export const TARGET_SLOW_MS = 60_000;
+export const TARGET_WAIT_MS_MAX = 300_000;
+/** A backup that lies further in the future was taken under a wrong clock. */
+export const BACKUP_SKEW_MS_MAX = 60_000;
 /** A stopping member gives a scheduled backup this long to clean up. */
 export const CLEAN_UP_MS = 2_000;
 

@@ -8,14 +8,18 @@ import type { RunningCapability } from '../../../host/contract/capability.ts';
 import type { BasicHost, Host, Protocol } from '../../../host/host.ts';
 import { OwnCallError } from '../../../host/own-calls.ts';
 import type { BackupSummary } from '../repository/manifest.ts';
-import { BackupHistory, lastWhole } from './backup-history.ts';
+import { BackupHistory, eventOfBackup, lastVerified, lastWhole } from './backup-history.ts';
 import type { BackupSchedule } from './backup-schedule.ts';
 import type { BackupSessions } from './backup-sessions.ts';
 import type { CaptureTerms } from './cluster-capture.ts';
 import { BACKUP_CALLS, type MemberBackupActions } from './declared-calls.ts';
-import { HISTORY_EXCHANGE_MS, IMAGE_STREAM, PREPARE_POLL_MS, STEP_MS_MAX } from './limits.ts';
-
-const TEXT_LENGTH_MAX = 2_000;
+import {
+  HISTORY_EXCHANGE_MS,
+  HISTORY_TEXT_LENGTH_MAX,
+  IMAGE_STREAM,
+  PREPARE_POLL_MS,
+  STEP_MS_MAX,
+} from './limits.ts';
 
 /** Gives this process's copies of groups to the backups of any member. */
 export function serveImages(host: BasicHost): void {
@@ -61,6 +65,11 @@ export class MemberBackups implements Protocol {
       'When the newest whole backup of the cluster was begun; 0: there was none.',
       () => (lastWhole(history.events)?.atMs ?? 0) / 1000,
     );
+    host.metrics.gauge(
+      'synod_backup_last_verified_timestamp_seconds',
+      'When the newest verified backup of the cluster was begun; 0: there was none.',
+      () => (lastVerified(history.events)?.atMs ?? 0) / 1000,
+    );
     host.metrics.counter(
       'synod_backup_failures_total',
       'Scheduled backups that failed at this member.',
@@ -105,7 +114,8 @@ export class MemberBackups implements Protocol {
         return {};
       case 'history': {
         const { target, intervalMs } = this.host.config.backups.schedule ?? {};
-        return { ...(await this.history.exchange()), target, intervalMs };
+        const known = await this.history.exchange();
+        return { ...known, target, intervalMs, verifiedAtMs: lastVerified(known.events)?.atMs };
       }
       case 'groups':
         return { groups: this.host.groups.list().map(({ name }) => name) };
@@ -122,7 +132,7 @@ export class MemberBackups implements Protocol {
     if (summary?.clusterId !== this.host.service.clusterId)
       throw new Error('the backup is of another cluster');
     const { id, takenAtMs: atMs, member, bytes, writtenBytes, gaps } = summary;
-    const isText = (text: unknown) => typeof text === 'string' && text.length <= TEXT_LENGTH_MAX;
+    const isText = (text: unknown) => typeof text === 'string' && text.length <= HISTORY_TEXT_LENGTH_MAX;
     const isCount = (count: number) => Number.isSafeInteger(count) && count >= 0;
     const isTime = !Number.isNaN(new Date(atMs).getTime());
     if (
@@ -131,10 +141,7 @@ export class MemberBackups implements Protocol {
       !isTime
     )
       throw new Error('this is no summary of a backup');
-    const problem = gaps.length === 0 ? undefined : `it lacks ${gaps.join('; ')}`.slice(0, TEXT_LENGTH_MAX);
-    const isScheduled = summary.isScheduled === true;
-    await this.history.add({ id, atMs, target, member, isScheduled, problem, bytes, writtenBytes });
-    this.host.log.info('a backup is complete', { id, target, bytes, 'written-bytes': writtenBytes });
+    await this.history.add({ ...eventOfBackup(summary, target), isScheduled: false });
   }
 
   private async load(): Promise<BackupSessions> {

@@ -11,6 +11,14 @@ export interface BackupTarget {
   write(path: string, bytes: Uint8Array): Promise<void>;
   /** Succeeds also if there is no such file. */
   remove(path: string): Promise<void>;
+  keepFree?(space: KeptFree): void;
+}
+
+/** The space that must stay free on a member's disk. */
+export interface KeptFree {
+  /** As `stat` numbers them. */
+  readonly devices: readonly number[];
+  readonly bytes: number;
 }
 
 export interface TargetFile {

@@ -1,24 +1,21 @@
 /** Backups in a directory. */
-import { open, readdir, rm, stat, statfs } from 'node:fs/promises';
+import { constants, type FileHandle, mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { makeDirectory, replaceFile } from '@synod/network/files/durable-files.ts';
+import { makeDirectory, syncPath } from '@synod/network/files/durable-files.ts';
 import { spaceIn } from '../../../base/disk/volume-space.ts';
-import { BackupProblem } from '../backup-problem.ts';
-import type { BackupTarget, FileSpan, TargetFile } from './backup-target.ts';
-
-/** The space that must stay free on a member's disk. */
-export interface KeptFree {
-  /** As `stat` numbers them. */
-  readonly devices: readonly number[];
-  readonly bytes: number;
-}
+import { BackupProblem, TargetRefusal } from '../backup-problem.ts';
+import type { BackupTarget, FileSpan, KeptFree, TargetFile } from './backup-target.ts';
 
 export class DirectoryTarget implements BackupTarget {
   readonly address: string;
-  keptFree: KeptFree | undefined;
+  private keptFree: KeptFree | undefined;
 
   constructor(address: string) {
     this.address = address;
+  }
+
+  keepFree(space: KeptFree): void {
+    this.keptFree = space;
   }
 
   async list(folder: string): Promise<TargetFile[]> {
@@ -46,12 +43,23 @@ export class DirectoryTarget implements BackupTarget {
   async write(name: string, bytes: Uint8Array): Promise<void> {
     const path = join(this.address, name);
     try {
-      makeDirectory(dirname(path));
+      makeDirectory(this.address);
+      await makeFolder(dirname(path));
       await this.needRoom(bytes.length);
-      await replaceFile(path, bytes);
+      await rm(`${path}.new`, { force: true });
+      const file = await open(`${path}.new`, 'wx', 0o600);
+      try {
+        await inheritAccess(file, dirname(path), 0o660);
+        await file.writeFile(bytes);
+        await file.sync();
+      } finally {
+        await file.close();
+      }
+      await rename(`${path}.new`, path);
+      await syncPath(dirname(path));
     } catch (error) {
       await rm(`${path}.new`, { force: true }).catch(() => {});
-      throw new BackupProblem(`could not write to ${this.address}: ${(error as Error).message}`);
+      throw new BackupProblem(`could not write to ${this.address}: ${causeOf(error as Error)}`);
     }
   }
 
@@ -70,13 +78,48 @@ export class DirectoryTarget implements BackupTarget {
   }
 
   private using<Result>(name: string, use: (path: string) => Promise<Result>): Promise<Result | undefined> {
-    return use(join(this.address, name)).catch(({ code, message }: NodeJS.ErrnoException) => {
-      if (code === 'ENOENT') return undefined;
-      const why =
-        code === 'ENOTDIR'
-          ? 'it is not a directory. Backups are directories, and snapshot files are for `synod snapshot`'
-          : message;
-      throw new BackupProblem(`could not use ${this.address}: ${why}`);
+    return use(join(this.address, name)).catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return undefined;
+      const kind = error.code === 'EACCES' && error.syscall === 'open' ? TargetRefusal : BackupProblem;
+      throw new kind(`could not use ${this.address}: ${causeOf(error)}`);
     });
   }
+}
+
+async function makeFolder(path: string): Promise<void> {
+  try {
+    await mkdir(path, 0o700);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+    // Its creator may have been killed before the sync.
+    return await syncPath(dirname(path)).catch(() => {});
+  }
+  const folder = await open(path, constants.O_DIRECTORY | constants.O_NOFOLLOW);
+  await inheritAccess(folder, dirname(path), 0o770).finally(() => folder.close());
+  await syncPath(dirname(path));
+}
+
+/**
+ * Keeps one user's backup usable for the others. What root writes belongs to the owner of the directory. A group that may write to
+ * the directory gets access too.
+ */
+async function inheritAccess(file: FileHandle, directory: string, sharedMode: number): Promise<void> {
+  const { uid, gid, mode } = await stat(directory);
+  try {
+    await file.chown(process.getuid?.() === 0 ? uid : -1, gid);
+    if (mode & constants.S_IWGRP) await file.chmod(sharedMode);
+  } catch {
+    // This user is not in the group, or the share has no owners.
+  }
+}
+
+function causeOf({ code = '', message }: NodeJS.ErrnoException): string {
+  if (code === 'ENOTDIR')
+    return 'it is not a directory. Backups are directories, and snapshot files are for `synod snapshot`';
+  const remedy = {
+    EACCES: `Give the user ${process.getuid?.()} access to the target and its files`,
+    EROFS: 'Mount the target for writing',
+    ENOSPC: 'Enlarge the target, or run `synod backup prune`',
+  }[code];
+  return remedy === undefined ? message : `${message}. ${remedy}`;
 }

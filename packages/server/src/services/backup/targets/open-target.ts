@@ -2,11 +2,12 @@
 import { pathWithHome } from '../../../base/flags/home-path.ts';
 import type { BackupTarget } from './backup-target.ts';
 import { DirectoryTarget } from './directory-target.ts';
-import { s3Place, type TargetVariables } from './s3-place.ts';
+import type { TargetVariables } from './s3-access.ts';
+import { s3Place } from './s3-place.ts';
 import { S3Target } from './s3-target.ts';
 
 /** @throws BackupProblem */
 export function openTarget(address: string, variables: TargetVariables): BackupTarget {
-  const place = s3Place(address, variables);
-  return place === undefined ? new DirectoryTarget(pathWithHome(address)) : new S3Target(place);
+  const place = s3Place(address);
+  return place === undefined ? new DirectoryTarget(pathWithHome(address)) : new S3Target(place, variables);
 }

@@ -1,20 +1,35 @@
 /** Backups in a bucket of Amazon S3, or of a store with its API. */
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SAXParser } from 'sax';
 import { authorizationOf, uriEncode } from '../../access-keys/signature-v4.ts';
-import { BackupProblem } from '../backup-problem.ts';
+import { BackupProblem, TargetRefusal } from '../backup-problem.ts';
 import type { BackupTarget, FileSpan, TargetFile } from './backup-target.ts';
+import { bucketUrl, isRegion, type S3Access, s3Access, type TargetVariables } from './s3-access.ts';
 import type { S3Place } from './s3-place.ts';
 
 /** The pauses between the attempts of a request. */
 const RETRY_PAUSES_MS = [100, 400, 1_500, 4_000, 10_000];
 /** A request fails when its connection has been still for this long. */
 const STILL_MS = 60_000;
+/** A request may be repeated once each for the region, the clock and the credentials. */
+const CORRECTIONS_MAX = 3;
+
+const WRONG_REGION = 'Set AWS_REGION and AWS_ENDPOINT_URL for the region of the bucket';
+const REMEDIES: Texts = {
+  NoSuchBucket: 'Create the bucket first',
+  AccessDenied: 'Check the permissions of the credentials, and the retention rules of the bucket',
+  RetentionPolicyNotMet: 'Wait until the retention of the bucket has ended',
+  ObjectLockedByBucketPolicy: 'Wait until the lock of the bucket has ended',
+  ExpiredToken: 'Renew the credentials, or use a profile or a role, which renew themselves',
+  InvalidObjectState:
+    'Restore the target from the archive storage class, and remove the rule that moved it there',
+  PermanentRedirect: WRONG_REGION,
+  TemporaryRedirect: WRONG_REGION,
+};
 
 interface S3Question {
   readonly method: 'GET' | 'PUT' | 'DELETE';
@@ -26,16 +41,23 @@ interface S3Question {
 
 interface S3Reply {
   readonly status: number;
+  readonly headers: IncomingMessage['headers'];
   readonly body: Buffer;
 }
 
 export class S3Target implements BackupTarget {
   readonly address: string;
   private readonly place: S3Place;
+  private readonly variables: TargetVariables;
+  private access: Promise<S3Access> | undefined;
+  /** The bucket's region and the store's clock, as the store has corrected them. */
+  private region: string | undefined;
+  private clockOffsetMs = 0;
   /** Until the store has answered once, a wrong address is more likely than an outage. */
   private hasAnswered = false;
 
-  constructor(place: S3Place) {
+  constructor(place: S3Place, variables: TargetVariables) {
+    this.variables = variables;
     this.address = place.address;
     this.place = place;
   }
@@ -53,9 +75,12 @@ export class S3Target implements BackupTarget {
           bytes: Number(Size),
           modifiedMs: Date.parse(LastModified),
         });
-      if (page.top['IsTruncated'] === undefined)
-        throw new BackupProblem(`${this.place.bucketUrl} does not answer as S3 does. Check AWS_ENDPOINT_URL`);
       token = page.top['NextContinuationToken'];
+      // After an incomplete listing, pruning would remove packs that are in use.
+      if (page.top['IsTruncated'] !== 'false' && !token)
+        throw new BackupProblem(
+          `${this.address} does not answer ListObjectsV2 as S3 does. Check AWS_ENDPOINT_URL`,
+        );
     } while (token);
     return files;
   }
@@ -72,7 +97,10 @@ export class S3Target implements BackupTarget {
   async write(path: string, body: Uint8Array): Promise<void> {
     // A bucket with Object Lock takes no upload without this digest.
     const headers = { 'content-md5': hash('md5', body, 'base64') };
-    this.succeeded(await this.ask({ method: 'PUT', path, headers, body }));
+    const reply = await this.ask({ method: 'PUT', path, headers, body });
+    // A bucket that retains its files refuses the repetition of an upload whose answer was lost.
+    if (isRefusal(reply.status) && (await this.read(path).catch(() => undefined))?.equals(body)) return;
+    this.succeeded(reply);
   }
 
   async remove(path: string): Promise<void> {
@@ -83,31 +111,52 @@ export class S3Target implements BackupTarget {
   private succeeded({ status, body }: S3Reply): Buffer {
     if (status < 300) return body;
     const { Code = `status ${status}`, Message = '' } = elementsOf(body).top;
+    const cause = `${this.address} answers ${Code} (${Message})`;
+    if (status >= 500) throw new BackupProblem(cause);
     const remedy =
-      Code === 'NoSuchBucket'
-        ? 'Create the bucket first'
-        : 'Check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL';
-    const isOurs = status < 500;
-    throw new BackupProblem(`${this.address} answers ${Code} (${Message})${isOurs ? `. ${remedy}` : ''}`);
+      REMEDIES[Code] ?? 'Check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL';
+    throw new (isRefusal(status) ? TargetRefusal : BackupProblem)(`${cause}. ${remedy}`);
   }
 
   private async ask(question: S3Question): Promise<S3Reply> {
+    for (let corrections = 0; ; corrections++) {
+      this.access ??= s3Access(this.variables);
+      const access = await this.access;
+      const reply = await this.askPatiently(question, access);
+      if (reply.status < 300 || corrections === CORRECTIONS_MAX) return reply;
+      const { Code, Region } = elementsOf(reply.body).top;
+      const region = reply.headers['x-amz-bucket-region'] ?? Region;
+      if (isRegion(region) && region !== (this.region ?? access.region)) this.region = region;
+      else if (Code === 'RequestTimeTooSkewed')
+        this.clockOffsetMs = Date.parse(reply.headers.date ?? '') - Date.now() || 0;
+      else if (Code === 'ExpiredToken') this.access = undefined;
+      else return reply;
+    }
+  }
+
+  private async askPatiently(question: S3Question, access: S3Access): Promise<S3Reply> {
+    const url = bucketUrl(this.place.bucket, this.region ?? access.region, access.endpoint);
     const pauses = RETRY_PAUSES_MS.slice(0, this.hasAnswered ? undefined : 2);
     for (;;) {
-      const reply = await this.askOnce(question).catch((error: Error) => error);
+      const reply = await this.askOnce(url, question, access).catch((error: Error) => error);
       const pauseMs = pauses.shift();
+      if (reply instanceof BackupProblem) throw reply;
       if (!(reply instanceof Error)) {
         this.hasAnswered = true;
         if (pauseMs === undefined || !mayPass(reply)) return reply;
       } else if (pauseMs === undefined)
-        throw new BackupProblem(`could not reach ${this.place.bucketUrl}: ${describeFailure(reply)}`);
+        throw new BackupProblem(`could not reach ${url}: ${describeFailure(reply, access)}`);
       await delay(pauseMs);
     }
   }
 
-  private async askOnce({ method, path, query = {}, body, ...question }: S3Question): Promise<S3Reply> {
-    const { place } = this;
-    const url = new URL(place.bucketUrl);
+  private async askOnce(
+    url: URL,
+    { method, path, query = {}, body, ...question }: S3Question,
+    access: S3Access,
+  ): Promise<S3Reply> {
+    const { place, region = access.region } = this;
+    const { accessKeyId: keyId, secretAccessKey: secret, sessionToken } = await access.credentials();
     const key = path === undefined ? '' : `${place.prefix}${path}`.split('/').map(uriEncode).join('/');
     const pairs = Object.entries(query).map(([name, value]) => `${name}=${uriEncode(value)}`);
     const target = `${url.pathname}${key}${pairs.length > 0 ? '?' : ''}${pairs.join('&')}`;
@@ -115,29 +164,47 @@ export class S3Target implements BackupTarget {
       ...question.headers,
       host: url.host,
       'x-amz-content-sha256': hash('sha256', body ?? ''),
-      'x-amz-date': new Date().toISOString().replace(/[-:]|\.\d+/g, ''),
-      ...(place.sessionToken && { 'x-amz-security-token': place.sessionToken }),
+      'x-amz-date': new Date(Date.now() + this.clockOffsetMs).toISOString().replace(/[-:]|\.\d+/g, ''),
+      ...(sessionToken && { 'x-amz-security-token': sessionToken }),
     };
-    const authorization = authorizationOf({ method, target, headers }, { ...place, service: 's3' });
+    const authorization = authorizationOf(
+      { method, target, headers },
+      { keyId, secret, region, service: 's3' },
+    );
     const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, {
       method,
       path: target,
       headers: { ...headers, authorization },
       timeout: STILL_MS,
-      ...(place.caFile && { ca: await readFile(place.caFile) }),
+      agent: url.protocol === 'https:' ? access.httpsAgent : access.httpAgent,
     });
     request.on('timeout', () => request.destroy(new Error(`no answer within ${STILL_MS / 1000} s`)));
     // An error after the head of the answer also ends the reading of its body.
     request.on('error', () => {});
     const [response] = (await once(request.end(body), 'response')) as [IncomingMessage];
-    return { status: response.statusCode ?? 0, body: Buffer.concat(await response.toArray()) };
+    return {
+      status: response.statusCode ?? 0,
+      headers: response.headers,
+      body: Buffer.concat(await response.toArray()),
+    };
   }
 }
 
-function describeFailure({ code = '', message }: NodeJS.ErrnoException): string {
-  if (!/CERT|UNABLE_TO_VERIFY/.test(code)) return message || code;
+function describeFailure({ code = '', message }: NodeJS.ErrnoException, { proxyVariable }: S3Access): string {
   // Node's own advice follows the semicolon.
-  return `${message.split(';')[0]}. AWS_CA_BUNDLE names the authorities to trust`;
+  if (/CERT|UNABLE_TO_VERIFY/.test(code))
+    return `${message.split(';')[0]}. AWS_CA_BUNDLE names the CAs to trust`;
+  if (code === 'EPROTO') return 'it does not speak TLS. Begin AWS_ENDPOINT_URL with http://';
+  // Node may repeat the proxy's password.
+  const cause = message.replace(/\/\/\S*@/g, '//') || code;
+  return proxyVariable === undefined
+    ? `${cause}. Check AWS_ENDPOINT_URL, and set HTTPS_PROXY if this machine needs a proxy`
+    : `${cause}. Check ${proxyVariable} and NO_PROXY. A proxy needs Node 22.21, 24.5 or later`;
+}
+
+/** R2 answers 409 for a locked object, and the other stores 403. */
+function isRefusal(status: number): boolean {
+  return status === 403 || status === 409;
 }
 
 function isMissing({ status, body }: S3Reply): boolean {
