@@ -398,6 +398,7 @@ test('files stay short', () => {
 /** Entry points of the package, its processes and their threads. Nothing imports them. */
 const ROOTS = new Set([
   'packages/server/src/member-worker.ts',
+  'packages/server/src/services/backup/taking/backup-worker.ts',
   'packages/server/src/embedded/open-member.ts',
   'packages/server/src/replicated/replicate.ts',
   'packages/server/src/main.ts',

@@ -53,10 +53,10 @@ const FILE = 'backups.json';
 const VERSION = 1;
 
 /** The ages of the cluster's newest whole backup and newest verified backup. Needs no leader. */
-export async function backupAges({ members, service }: Host) {
+export async function backupAges({ members, service, time }: Host) {
   const { events } = await members.ask(service.memberId, HISTORY, []);
   const secondsOf = (event: BackupEvent | undefined) => {
-    const ageMs = event && ageOfBackupMs(event, Date.now());
+    const ageMs = event && ageOfBackupMs(event, time.nowMs());
     return ageMs && Math.round(ageMs / 1000);
   };
   return {

@@ -64,12 +64,12 @@ export class BackupSchedule {
     const isOurTurn = () =>
       !this.isStopped &&
       host.service.status().leader === host.service.memberId &&
-      isDue(history.events, plan, Date.now());
+      isDue(history.events, plan, host.time.nowMs());
     // A former leader may have taken it, or be taking it.
     if (!isOurTurn() || (await history.exchange()).running !== undefined || !isOurTurn()) return;
     const { name: member } = host.config;
     const { target } = plan;
-    const atMs = Date.now();
+    const atMs = host.time.nowMs();
     history.running = { member, doing: 'beginning', share: 0, bytes: 0, writtenBytes: 0 };
     try {
       const { summary, ...report } = await this.take();
@@ -78,7 +78,7 @@ export class BackupSchedule {
       await this.record(isDamaged ? { ...event, problem: report.check?.unrestorable?.cause } : event);
     } catch (error) {
       if (this.isStopped) return;
-      const event = { id: randomUUID(), atMs: Date.now(), target, member, isScheduled: true };
+      const event = { id: randomUUID(), atMs: host.time.nowMs(), target, member, isScheduled: true };
       await this.record({ ...event, problem: (error as Error).message, bytes: 0, writtenBytes: 0 });
     } finally {
       history.running = undefined;

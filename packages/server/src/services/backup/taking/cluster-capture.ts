@@ -54,7 +54,7 @@ export class ClusterCapture implements BackupUnderWay {
     capabilities: ReadonlyMap<string, RunningCapability>,
   ): Promise<Omit<BegunBackup, 'session' | 'keptFree'>> {
     const { service, config } = this.host;
-    const takenAtMs = Date.now();
+    const takenAtMs = this.host.time.nowMs();
     const sharing = [...capabilities].filter(([, { backup }]) => backup !== undefined);
     const shares: Shares = await Promise.all(
       sharing.map(async ([name, capability]) => [name, await capability.backup!(this)] as const),

@@ -56,7 +56,7 @@ export class MemberBackups implements Protocol {
       (await import('./backup-findings.ts')).backupFindings(
         history.events,
         backups,
-        Date.now(),
+        host.time.nowMs(),
         host.config.isManaged,
       ),
     );
