@@ -24,6 +24,7 @@ import type { StateCommand, StateModule, StateTable } from '../state/state-modul
 import { topicDirectoryModule } from '../topics/topic-directory.ts';
 import { topicsModule } from '../topics/topics-module.ts';
 import { treeModule } from '../tree/tree-module.ts';
+import { undoModule } from '../undo/undo-module.ts';
 import { FIRST_VERSION, versionsModule } from '../versions/versions-module.ts';
 
 /** The modules that every machine needs. */
@@ -55,6 +56,7 @@ export const MODULES = [
   autopilotModule,
   placementsModule,
   namespacesModule,
+  undoModule,
 ] as const;
 
 /** The machine's own tables: the meta row, and which proposals were applied. */

@@ -28,3 +28,16 @@ export function rowOf<Value>(version: number, codec: FieldCodec<Value>): RowCode
     },
   };
 }
+
+/** The key of a row, from numbers that are not negative. Their doubles sort as they do. */
+export function numbersKey(...numbers: readonly number[]): Uint8Array {
+  const key = new Uint8Array(8 * numbers.length);
+  for (let at = 0; at < numbers.length; at++) {
+    DOUBLE.setFloat64(0, numbers[at]!);
+    key.set(DOUBLE_BYTES, 8 * at);
+  }
+  return key;
+}
+
+const DOUBLE_BYTES = new Uint8Array(8);
+const DOUBLE = new DataView(DOUBLE_BYTES.buffer);

@@ -1,4 +1,5 @@
 /** Access lists of znodes: whether they are valid, and what they permit. Nothing is inherited from a parent. */
+import { type ByteReader, type ByteWriter, MalformedBytes } from '@synod/consensus';
 import { type Acl, type AclEntry, OPEN_ACL, type ZkIdentity } from './znode.ts';
 
 /** The cluster version from which access lists may have the scheme `sasl`. */
@@ -86,7 +87,7 @@ function addOnce(entries: Map<string, AclEntry>, entry: AclEntry): void {
   entries.set(`${entry.permissions} ${entry.scheme} ${entry.id}`, entry);
 }
 
-function isSameEntry(one: AclEntry, other: AclEntry): boolean {
+export function isSameEntry(one: AclEntry, other: AclEntry): boolean {
   return one.permissions === other.permissions && one.scheme === other.scheme && one.id === other.id;
 }
 
@@ -152,4 +153,60 @@ function groupBytes(group: string): number[] {
   if (!/^[\da-f]{1,4}$/i.test(group)) return [-1];
   const value = Number.parseInt(group, 16);
   return [value >> 8, value & 0xff];
+}
+
+/** The most common list is one byte. */
+const OPEN = 0;
+
+/** Access lists and identities as bytes, in commands and in rows. */
+export function writeAcl(writer: ByteWriter, acl: Acl): void {
+  if (canonicalAcl(acl) === OPEN_ACL) {
+    writer.varint(OPEN);
+    return;
+  }
+  writer.varint(acl.length + 1);
+  for (const entry of acl) {
+    writer.varint(entry.permissions >>> 0);
+    writeIdentity(writer, entry);
+  }
+}
+
+/** @throws MalformedBytes */
+export function readAcl(reader: ByteReader): Acl {
+  const code = reader.varint();
+  if (code === OPEN) return OPEN_ACL;
+  const acl: AclEntry[] = [];
+  for (let left = code - 1; left > 0; left--)
+    acl.push({ permissions: reader.varint() | 0, ...readIdentity(reader) });
+  return acl;
+}
+
+export function writeIdentities(writer: ByteWriter, identities: readonly ZkIdentity[]): void {
+  writer.varint(identities.length);
+  for (const identity of identities) writeIdentity(writer, identity);
+}
+
+/** @throws MalformedBytes */
+export function readIdentities(reader: ByteReader): ZkIdentity[] {
+  const identities: ZkIdentity[] = [];
+  for (let left = reader.varint(); left > 0; left--) identities.push(readIdentity(reader));
+  return identities;
+}
+
+/** Numbers are part of the log and the store. Any other scheme is written out behind SPELLED. */
+const SCHEMES = ['world', 'auth', 'digest', 'ip', 'x509', 'super'] as const;
+const SPELLED = 255;
+
+function writeIdentity(writer: ByteWriter, { scheme, id }: ZkIdentity): void {
+  const at = (SCHEMES as readonly string[]).indexOf(scheme);
+  writer.u8(at < 0 ? SPELLED : at);
+  if (at < 0) writer.latin1(scheme);
+  writer.latin1(id);
+}
+
+function readIdentity(reader: ByteReader): ZkIdentity {
+  const number = reader.u8();
+  const scheme = number === SPELLED ? reader.latin1() : SCHEMES[number];
+  if (scheme === undefined) throw new MalformedBytes(`an identity of the scheme ${number}`);
+  return { scheme, id: reader.latin1() };
 }

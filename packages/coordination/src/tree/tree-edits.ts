@@ -2,8 +2,10 @@
  * Changes of znodes that take effect together. Each is made at once, so that later operations of a multi see it, and can be
  * undone until `settle` writes the rows and tells the listeners. Decides nothing: see tree-verdicts.ts.
  */
+
 import { unreachable } from '@synod/consensus';
 import type { TreeChange, ZnodeCounters } from './tree-commands.ts';
+import type { TreeHistory } from './tree-history.ts';
 import type { TreeCounters, TreeRows } from './tree-rows.ts';
 import type { Acl, ZkSessionId } from './znode.ts';
 import { NARROW, type Slot, WIDE, type ZnodeTable } from './znode-table.ts';
@@ -46,9 +48,11 @@ export class TreeEdits {
   private readonly table: ZnodeTable;
   private readonly rows: TreeRows;
   private readonly counters: TreeCounters;
+  private readonly history: TreeHistory;
   private edits: Edit[] = [];
 
-  constructor(table: ZnodeTable, rows: TreeRows, counters: TreeCounters) {
+  constructor(table: ZnodeTable, rows: TreeRows, counters: TreeCounters, history: TreeHistory) {
+    this.history = history;
     this.table = table;
     this.rows = rows;
     this.counters = counters;
@@ -75,6 +79,7 @@ export class TreeEdits {
   delete(slot: Slot, zxid: number): void {
     const { table } = this;
     const parent = table.narrow(slot, NARROW.parent);
+    this.history.save(slot);
     table.unlink(slot);
     this.edits.push({ kind: 'deleted', slot, parentPzxid: table.wide(parent, WIDE.pzxid) });
     table.setWide(parent, WIDE.pzxid, zxid);
@@ -82,6 +87,7 @@ export class TreeEdits {
 
   setData(slot: Slot, data: Uint8Array | null, { zxid, timeMs }: EditMoment): void {
     const { table } = this;
+    this.history.save(slot);
     this.replaceData(slot, data, false);
     table.setNarrow(slot, NARROW.version, table.narrow(slot, NARROW.version) + 1);
     table.setWide(slot, WIDE.mzxid, zxid);
@@ -105,6 +111,7 @@ export class TreeEdits {
 
   setAcl(slot: Slot, acl: Acl): void {
     const { table } = this;
+    this.history.save(slot);
     this.edits.push({ kind: 'aclSet', slot, acl: table.acl(slot) });
     table.setAcl(slot, acl);
     table.setNarrow(slot, NARROW.aversion, table.narrow(slot, NARROW.aversion) + 1);

@@ -1,16 +1,30 @@
 /**
  * Takes over znodes of another ensemble with their counters. Each gets a mark, so that a later import from the same source changes
  * and deletes only what is its own. The rights are those of the access lists; who may administer a znode could grant them all.
+ * An undo takes over znodes of the past, as new writes.
  */
+
 import { IMPORTED_NUMBER_MAX } from '../limits.ts';
-import { permits, resolvedAcl } from './access-lists.ts';
+import { isSameEntry, permits, resolvedAcl } from './access-lists.ts';
 import type { Quotas } from './quotas.ts';
 import type { ImportedZnode, ZnodeImport, ZnodeOutcome } from './tree-commands.ts';
 import type { TreeEdits } from './tree-edits.ts';
-import { NEVER_DELETED, type OperationContext, refused, type TreeVerdicts } from './tree-verdicts.ts';
+import { imageOf, type ZnodeImage } from './tree-history.ts';
+import { NEVER_DELETED, type OperationContext, refused, SYSTEM, type TreeVerdicts } from './tree-verdicts.ts';
 import { PERMISSION } from './znode.ts';
-import { isValidPath, parentEnd, ROOT } from './znode-paths.ts';
+import { isAtOrBelow, isValidPath, parentEnd, ROOT } from './znode-paths.ts';
 import { LIFETIME, NARROW, type Slot, WIDE, type ZnodeTable } from './znode-table.ts';
+
+/** Makes a znode what it was. */
+export interface TreeReversal {
+  readonly path: string;
+  /** Undefined: it is deleted. */
+  readonly image: ZnodeImage | undefined;
+  /** The znode must have no data from after this zxid, and this version of its access list. Undefined: it must not exist. */
+  readonly seen: { readonly zxid: number; readonly aversion: number } | undefined;
+}
+
+const LASTING: readonly number[] = [LIFETIME.persistent, LIFETIME.container, LIFETIME.ttl];
 
 interface ImportParts {
   readonly edits: TreeEdits;
@@ -43,6 +57,38 @@ export class TreeImports {
     this.parts.edits.setCounters(written, znode);
     this.table.setNarrow(written, NARROW.importMark, this.markOf(written, change.source));
     return { kind: 'set', stat: this.table.stat(written) };
+  }
+
+  /** Never creates or changes an ephemeral znode. @returns whether it took effect */
+  revert({ path, image, seen }: TreeReversal, context: OperationContext): boolean {
+    const { table } = this;
+    const { edits, quotas, verdicts } = this.parts;
+    let slot = table.find(path);
+    if (!isValidPath(path) || isAtOrBelow(path, SYSTEM) || !this.isAsSeen(slot, seen)) return false;
+    if (image === undefined)
+      return verdicts.run({ kind: 'delete', path, version: -1 }, context).kind === 'deleted';
+    const { data = null, lifetime, ttlMs } = image;
+    const acl = resolvedAcl(image.acl, context);
+    if (acl === undefined || !LASTING.includes(lifetime)) return false;
+    if (slot === undefined) {
+      const parent = table.find(path.slice(0, parentEnd(path)) || ROOT);
+      if (parent === undefined || this.isEphemeral(parent)) return false;
+      slot = edits.create({ path, parent, data, acl, lifetime, lifetimeOf: ttlMs }, context);
+      quotas.created(path, slot);
+    }
+    const now = imageOf(table, slot);
+    if (!isSameData(image, now)) verdicts.run({ kind: 'setData', path, data, version: -1 }, context);
+    if (!isSameAcl(image, now)) edits.setAcl(slot, acl);
+    // New sequential names must not meet those that come back.
+    if (image.creations >>> 0 > now.creations)
+      edits.setCounters(slot, { ...table.stat(slot), creations: image.creations });
+    return true;
+  }
+
+  private isAsSeen(slot: Slot | undefined, seen: TreeReversal['seen']): boolean {
+    if (slot === undefined || seen === undefined) return slot === seen;
+    const { mzxid, aversion } = this.table.view(slot);
+    return !this.isEphemeral(slot) && mzxid <= seen.zxid && aversion >>> 0 === seen.aversion;
   }
 
   private create(path: string, { data, acl }: ImportedZnode, context: OperationContext): Slot | ZnodeOutcome {
@@ -130,4 +176,12 @@ export function hasValidNumbers({ znode, sourceZxid }: ZnodeImport): boolean {
     [sourceZxid, ctimeMs, mtimeMs].every(isUpTo(IMPORTED_NUMBER_MAX)) &&
     [czxid, mzxid, pzxid].every(isUpTo(sourceZxid))
   );
+}
+
+export function isSameData({ data: a }: ZnodeImage, { data: b }: ZnodeImage): boolean {
+  return a?.length === b?.length && (a?.every((byte, at) => byte === b?.[at]) ?? true);
+}
+
+export function isSameAcl({ acl: a }: ZnodeImage, { acl: b }: ZnodeImage): boolean {
+  return a.length === b.length && a.every((entry, at) => isSameEntry(entry, b[at]!));
 }

@@ -1,4 +1,5 @@
 /** The tree as a module of the state, and its commands as bytes in the log. */
+
 import {
   type ByteReader,
   type ByteWriter,
@@ -10,8 +11,7 @@ import {
 import { COUNT, type FieldCodec, FLAG, fieldsOf, LATIN1, optional } from '@synod/consensus/bytes/fields.ts';
 import type { StateModule } from '../state/state-module.ts';
 import { versionsModule } from '../versions/versions-module.ts';
-import { SASL_SINCE } from './access-lists.ts';
-import { readAcl, readIdentities, writeAcl, writeIdentities } from './acl-bytes.ts';
+import { readAcl, readIdentities, SASL_SINCE, writeAcl, writeIdentities } from './access-lists.ts';
 import { Tree } from './tree.ts';
 import {
   type ImportedZnode,
@@ -23,11 +23,12 @@ import {
   type ZnodeLifetime,
   type ZnodeOperation,
 } from './tree-commands.ts';
+import { HISTORY_TABLE } from './tree-history.ts';
 import { TREE_TABLE, treeRowOfNewCluster } from './tree-rows.ts';
 import { zkSessionId } from './znode.ts';
 
 /** The space that a znode takes in the store besides its texts and data. */
-const ZNODE_BYTES = 96;
+export const ZNODE_BYTES = 96;
 
 /** Part of every log: a number keeps its meaning. */
 const TREE_TAG = {
@@ -44,7 +45,10 @@ const TREE_TAG = {
 
 export const treeModule: StateModule<TreeCommand, TreeResult, Tree> = {
   name: 'tree',
-  tables: [{ number: TREE_TABLE, inNewCluster: treeRowOfNewCluster }],
+  tables: [
+    { number: TREE_TABLE, inNewCluster: treeRowOfNewCluster },
+    { number: HISTORY_TABLE, inNewCluster: 'dropped' },
+  ],
   tags: Object.values(TREE_TAG),
   since: 2,
   newerCommands: { import: 4 },

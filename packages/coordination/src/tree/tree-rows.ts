@@ -11,7 +11,7 @@
  */
 import { ByteReader, ByteWriter, MalformedBytes, readHexId, writeHexId } from '@synod/consensus';
 import type { Backend, Table } from '../backend/backend.ts';
-import { readAcl, writeAcl } from './acl-bytes.ts';
+import { readAcl, writeAcl } from './access-lists.ts';
 import type { ZkSessionFacts } from './tree-reading.ts';
 import { OPEN_ACL, zkSessionId } from './znode.ts';
 import { parentEnd, ROOT } from './znode-paths.ts';
@@ -142,6 +142,14 @@ export class TreeRows {
     return counters;
   }
 
+  /** The paths of the znodes that have rows, from a number on. */
+  *paths(fromNumber: number): Generator<string> {
+    const span = { from: keyOf(KIND.znode, fromNumber), to: keyOf(KIND.children, 0), borrowed: true };
+    // The version and the flags come first.
+    for (const { value } of this.backend.scan(TREE_TABLE, span))
+      yield new ByteReader(value.subarray(2)).latin1();
+  }
+
   private loadZnode(number: number, reader: ByteReader, slots: Slot[]): void {
     const { table } = this;
     const flags = reader.u8();
@@ -193,16 +201,19 @@ export class TreeRows {
   }
 
   private key(kind: number, slot: Slot): Uint8Array {
-    const number = this.table.wide(slot, WIDE.number);
-    const key = new Uint8Array(9);
-    key[0] = kind;
-    let rest = number;
-    for (let at = 8; rest > 0; at--) {
-      key[at] = rest % 256;
-      rest = Math.floor(rest / 256);
-    }
-    return key;
+    return keyOf(kind, this.table.wide(slot, WIDE.number));
   }
+}
+
+function keyOf(kind: number, number: number): Uint8Array {
+  const key = new Uint8Array(9);
+  key[0] = kind;
+  let rest = number;
+  for (let at = 8; rest > 0; at--) {
+    key[at] = rest % 256;
+    rest = Math.floor(rest / 256);
+  }
+  return key;
 }
 
 /** As many changes as a cluster may make after a backup and before a new cluster starts from it. */

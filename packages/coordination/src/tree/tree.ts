@@ -2,8 +2,8 @@
  * The replicated tree of znodes and the sessions that own its ephemeral ones. Only commands from the log change it. It has no
  * clock: the leader decides when a session has expired (session-clock.ts) and submits a command (S6).
  */
+
 import { unreachable } from '@synod/consensus';
-import type { Backend } from '../backend/backend.ts';
 import type { ApplyMeter } from '../state/apply-meter.ts';
 import type { StateHash } from '../state/state-hash.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
@@ -12,12 +12,14 @@ import { QUOTAS, Quotas } from './quotas.ts';
 import type { TreeChange, TreeCommand, TreeResult, WriteOrigin, ZnodeOutcome } from './tree-commands.ts';
 import { TreeEdits } from './tree-edits.ts';
 import { TREE_ERROR, type TreeErrorCode } from './tree-errors.ts';
-import { TreeImports } from './tree-imports.ts';
+import { HISTORY_TABLE, type HistoryBackend, imageOf, TreeHistory, type ZnodeImage } from './tree-history.ts';
+import { TreeImports, type TreeReversal } from './tree-imports.ts';
 import type { TreeReading, ZkSessionFacts } from './tree-reading.ts';
 import { FRESH_COUNTERS, TREE_TABLE, type TreeCounters, TreeRows } from './tree-rows.ts';
 import { CONFIG, type OperationContext, refused, SYSTEM, TreeVerdicts } from './tree-verdicts.ts';
 import {
   type Acl,
+  NO_SESSION,
   OPEN_ACL,
   PERMISSION,
   type ZkIdentity,
@@ -37,14 +39,14 @@ type Done = TreeResult extends infer Result
     : never
   : never;
 
-type TreeBackend = Pick<Backend, 'scan' | 'put' | 'remove'>;
-
 const READ_ONLY: Acl = [{ permissions: PERMISSION.read, scheme: 'world', id: 'anyone' }];
+const SUPERUSER = [{ scheme: 'super', id: '' }];
 const NO_DATA = new Uint8Array(0);
 const REFUSED: Done = { kind: 'attachmentRefused' };
 
 export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
-  private readonly backend: TreeBackend;
+  readonly history: TreeHistory;
+  private readonly backend: HistoryBackend;
   private readonly table = new ZnodeTable();
   private readonly counters: TreeCounters = { ...FRESH_COUNTERS };
   private readonly version: { readonly current: number };
@@ -58,11 +60,12 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
   /** Something changed since the rows were flushed. */
   private isDirty = false;
 
-  constructor(backend: TreeBackend, version: { readonly current: number }) {
+  constructor(backend: HistoryBackend, version: { readonly current: number }) {
     this.version = version;
     this.backend = backend;
     this.rows = new TreeRows(backend, this.table);
-    this.edits = new TreeEdits(this.table, this.rows, this.counters);
+    this.history = new TreeHistory(backend, this.table);
+    this.edits = new TreeEdits(this.table, this.rows, this.counters, this.history);
     this.quotas = new Quotas(this.table, this.edits);
     this.verdicts = new TreeVerdicts(this.table, this.edits, this.quotas);
     this.imports = new TreeImports(this.table, {
@@ -78,6 +81,7 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
     const counters = this.rows.load(this.addBuiltIn(), (session) => this.zkSessions.set(session.id, session));
     Object.assign(this.counters, counters);
     this.quotas.reload();
+    this.history.load();
     this.isDirty = false;
     this.tell({ kind: 'replaced' });
   }
@@ -86,11 +90,13 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
     if (!this.isDirty) return;
     this.isDirty = false;
     this.rows.flush(this.counters);
+    this.history.flush();
   }
 
   hashInto(hash: StateHash): void {
     this.beforeCommit();
-    hash.rows(this.backend as Backend, TREE_TABLE);
+    hash.rows(this.backend, TREE_TABLE);
+    hash.rows(this.backend, HISTORY_TABLE);
   }
 
   /** Users of the keyspace have no rights here: access lists decide. */
@@ -168,6 +174,36 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
     if (outcome.kind !== 'refused') this.counters.zxid = Math.max(context.zxid, command.change.sourceZxid);
     this.settle();
     return outcome;
+  }
+
+  *checkpoint(historyBytesMax: number, meter: ApplyMeter): Generator<void, void> {
+    yield* this.history.checkpoint(this.counters, historyBytesMax, meter);
+    this.isDirty = true;
+  }
+
+  /** @returns whether it took effect */
+  revert(change: TreeReversal, timeMs: number): boolean {
+    this.isDirty = true;
+    const origin = {
+      timeMs,
+      session: NO_SESSION,
+      attachment: 0,
+      identities: SUPERUSER,
+      enforcesQuotas: false,
+    };
+    const isDone = this.imports.revert(change, this.begin(origin));
+    this.settle();
+    return isDone;
+  }
+
+  /** The znodes from a number on. All members have them in the same order. */
+  *images(fromNumber: number): Generator<[place: number[], image: ZnodeImage]> {
+    // The root has no row until it changes.
+    for (const paths of [fromNumber === 0 ? [ROOT] : [], this.rows.paths(fromNumber || 1)])
+      for (const path of paths) {
+        const image = imageOf(this.table, this.table.find(path)!);
+        yield [[image.number], image];
+      }
   }
 
   private multi(command: CommandOf<'multi'>): ZnodeOutcome[] {

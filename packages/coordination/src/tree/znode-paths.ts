@@ -7,6 +7,10 @@ export function parentEnd(path: string): number {
   return path.lastIndexOf('/');
 }
 
+export function isAtOrBelow(path: string, top: string): boolean {
+  return top === ROOT || path === top || path.startsWith(`${top}/`);
+}
+
 /** Whether a znode may have this path. */
 export function isValidPath(path: string): boolean {
   if (path.charCodeAt(0) !== SLASH) return false;

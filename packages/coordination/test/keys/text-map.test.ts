@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ChangeWaiters } from '../../src/state/change-waiters.ts';
 import { TextMap } from '../../src/state/text-map.ts';
 import { key } from '../../src/state/values.ts';
-import { PathIndex } from '../../src/tree/path-index.ts';
+import { PathIndex } from '../../src/tree/znode-table.ts';
 import { WatcherIndex } from '../../src/watches/watcher-index.ts';
 
 const long = (end: number): string => String(end).padStart(17_000, 'k');

@@ -33,7 +33,7 @@ export const WATCH_CHANGES_MAX = 100;
 
 type Nothing = Record<string, never>;
 
-export interface DashboardCalls {
+export interface DashboardCalls extends UndoCalls {
   visit(request: Nothing): VisitFacts;
   signIn(request: { name: string; password: string }): { readonly token: string };
   signOut(request: Nothing): Nothing;
@@ -336,4 +336,29 @@ export interface ShownBackup {
   readonly revision: number;
   bytes: number;
   state: 'running' | 'complete' | 'aborted';
+}
+
+export type UndoKindName = 'keys' | 'znodes' | 'files';
+type UndoEffect = 'create' | 'change' | 'delete' | 'keep';
+type UndoRequest = { path: ByteString; at: string; digest: string };
+
+/** The change takes `now` and `total` from its preview. */
+type UndoCalls = Record<`${UndoKindName}UndoPreview`, (request: UndoRequest) => ShownUndo> &
+  Record<`${UndoKindName}Undo`, (request: UndoRequest & Pick<ShownUndo, 'now' | 'total'>) => ShownUndo>;
+
+export interface UndoSummary {
+  readonly counts: Readonly<Record<UndoEffect, number>>;
+  /** The number of writes. */
+  readonly total: number;
+  /** The first names of each effect, escaped. */
+  readonly examples: readonly { readonly effect: UndoEffect; readonly name: string }[];
+}
+
+export interface ShownUndo extends UndoSummary {
+  readonly moment: string;
+  /** The revision or zxid of that moment, and the present one. */
+  readonly position: number;
+  readonly now: number;
+  /** The names that others have written since the preview. */
+  readonly left: readonly string[];
 }

@@ -1,4 +1,5 @@
 /** The buckets and disks of the file store, or one bucket: a folder, its trash or its snapshots. */
+
 import { Fragment } from 'preact';
 import type { ShownBucket, ShownDisk, ShownFile } from '../api/calls.ts';
 import { linkTo } from '../page/address.ts';
@@ -6,6 +7,7 @@ import { useAnswer } from '../page/live-answer.ts';
 import type { ViewProps } from '../page/live-overview.ts';
 import { Badge, Card, Empty, Heading, Loaded, Notice } from '../parts/blocks.tsx';
 import { type PageColumn, Table } from '../parts/table.tsx';
+import { UndoButton } from '../parts/undo-button.tsx';
 import { dateText } from '../parts/values.tsx';
 import { bytesText, countText, UNKNOWN } from '../text/quantities.ts';
 import { DownloadButton, RemoveButton, RestoreButton, UploadButton } from './file-actions.tsx';
@@ -131,6 +133,7 @@ function Folder({
               {isTruncated && (
                 <a href={linkTo('files', { ...place, after: entries.at(-1)!.key })}>Next page</a>
               )}
+              {mayEdit && !snapshot && <UndoButton kind="files" path={`${bucket}/${prefix}`} />}
               {mayEdit && !snapshot && <UploadButton bucket={bucket} prefix={prefix} />}
             </>
           }

@@ -1,4 +1,5 @@
 /** Keys as a tree, and the selected key with its value and its history. */
+
 import { useState } from 'preact/hooks';
 import type { ShownRecord } from '../api/calls.ts';
 import { useAnswer } from '../page/live-answer.ts';
@@ -6,6 +7,7 @@ import type { ViewProps } from '../page/live-overview.ts';
 import { Card, Empty, Facts, Heading, Loaded } from '../parts/blocks.tsx';
 import { NameTree, selectedPath } from '../parts/name-tree.tsx';
 import { Table } from '../parts/table.tsx';
+import { UndoButton } from '../parts/undo-button.tsx';
 import { agoText, ChangeBadge, LeaseLink, Preview, Value } from '../parts/values.tsx';
 import { type ByteString, escaped } from '../text/byte-text.ts';
 import { bytesText, countText } from '../text/quantities.ts';
@@ -21,6 +23,7 @@ export function Keys({ visit, query }: ViewProps) {
   return (
     <>
       <Heading title="Keys" about="The keys that you may read, with slashes as folders.">
+        {visit.mayEdit && <UndoButton kind="keys" path={escaped(folder)} />}
         {visit.mayEdit && (
           <button type="button" class="primary" onClick={() => setAdding(true)}>
             New key

@@ -1,15 +1,17 @@
 /** ZooKeeper's tree, and the selected znode with its data and its access list. */
+
 import { useState } from 'preact/hooks';
 import { useAnswer } from '../page/live-answer.ts';
 import type { ViewProps } from '../page/live-overview.ts';
 import { Badge, Card, Empty, Facts, Heading, Loaded } from '../parts/blocks.tsx';
 import { NameTree, selectedPath } from '../parts/name-tree.tsx';
 import { Table } from '../parts/table.tsx';
+import { UndoButton } from '../parts/undo-button.tsx';
 import { dateText, Value } from '../parts/values.tsx';
 import { type ByteString, escaped } from '../text/byte-text.ts';
 import { countText } from '../text/quantities.ts';
 
-export function Znodes({ query }: ViewProps) {
+export function Znodes({ query, visit }: ViewProps) {
   const path = selectedPath(query);
   const [digest, setDigest] = useState('');
   const submit = (event: Event): void => {
@@ -29,6 +31,7 @@ export function Znodes({ query }: ViewProps) {
           />
           <button type="submit">Use digest</button>
         </form>
+        {visit.mayEdit && <UndoButton kind="znodes" path={escaped(path)} digest={digest} />}
       </Heading>
       <NameTree view="znodes" digest={digest}>
         {path === '' ? (

@@ -14,6 +14,7 @@ import {
   MANAGED_UPGRADE,
 } from './managed.ts';
 import { GROW_AND_SHRINK, REPLACE_ALL, replace, UPGRADE } from './members.ts';
+import { MISTAKE } from './mistake.ts';
 import { SCALE } from './scale.ts';
 import { SETTINGS } from './settings.ts';
 import { LOSE_EACH_SITE, LOSE_SITE, LOSE_SITE_OF_TWO } from './sites.ts';
@@ -38,6 +39,7 @@ export const DRILLS: Readonly<Record<string, Drill>> = {
   'managed-lose-two': MANAGED_LOSE_TWO,
   'managed-lose-all': MANAGED_LOSE_ALL,
   'managed-lose-site': MANAGED_LOSE_SITE,
+  mistake: MISTAKE,
   settings: SETTINGS,
   certificates: CERTIFICATES,
 };

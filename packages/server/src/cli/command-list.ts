@@ -188,8 +188,17 @@ export const MEMBER_COMMANDS = new CommandTable(CLIENT_COMMANDS, OTHER_COMMANDS)
 /** With those of the capabilities. Loading their list takes some milliseconds, which `synod get` does without. */
 export async function allCommands(): Promise<CommandTable> {
   const { CAPABILITIES } = await import('../capabilities/list.ts');
+  const undos = CAPABILITIES.map(
+    ({ undo }) =>
+      undo && {
+        [`undo ${undo.name}`]: {
+          summary: undo.summary,
+          load: async () => (await import('./client/commands/undo.ts')).undoCommand(await undo.load()),
+        },
+      },
+  );
   return new CommandTable(
-    Object.assign({}, CLIENT_COMMANDS, ...CAPABILITIES.map(({ commands }) => commands)),
+    Object.assign({}, CLIENT_COMMANDS, ...CAPABILITIES.map(({ commands }) => commands), ...undos),
     [...OTHER_COMMANDS, ...CAPABILITIES.flatMap(({ tools }) => tools?.names ?? [])],
   );
 }

@@ -3,7 +3,7 @@ import type { ListedCommands } from '../terminal/commands/client-command.ts';
 
 /** In etcdctl, no other command begins with these letters. */
 const KEPT_ABBREVIATIONS = new Map(
-  Object.entries({ g: 'get', p: 'put', t: 'txn', en: 'endpoint', au: 'auth', aut: 'auth' }),
+  Object.entries({ g: 'get', p: 'put', t: 'txn', u: 'user', en: 'endpoint', au: 'auth', aut: 'auth' }),
 );
 
 export class CommandTable {

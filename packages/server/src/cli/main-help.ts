@@ -41,6 +41,7 @@ const TASKS: Readonly<Record<string, Rows>> = {
   ],
   'Back up and repair': [
     ['backup, snapshot', 'save and restore all data, or only keys; see also init --restore'],
+    ['undo', 'take a prefix, subtree or folder back to the time before a mistake'],
     ['recover, rebuild', 'continue after losing a majority; repair one member'],
     ['debug', 'write an archive for a bug report'],
   ],

@@ -60,6 +60,7 @@ import { NAMESPACES } from '../services/namespaces/namespace-backup.ts';
 import { NamespaceDesk } from '../services/namespaces/namespace-desk.ts';
 import type { ManagingSurroundings } from '../services/namespaces/namespace-surroundings.ts';
 import { Namespaces } from '../services/namespaces/namespaces.ts';
+import { serveUndo } from '../services/undo/serve-undo.ts';
 import { watchAssertions } from './assertion-watch.ts';
 import { Damage } from './damage.ts';
 import { memberObserver } from './events.ts';
@@ -190,6 +191,7 @@ export class ServingMember {
       async () => (await import('../services/health/obstacle-words.ts')).OBSTACLE_WORDS,
     );
     this.addChecks(host);
+    serveUndo(host, this.stopped.signal);
     watchAssertions(host, this.stopped.signal);
     parts.tuning.onHost?.(host, this.control);
     const { capabilities, inWorkers, dashboard } = parts.protocols;

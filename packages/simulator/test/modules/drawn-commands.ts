@@ -279,6 +279,22 @@ const tree = {
   reap: (d) => ({ znodes: d.some(() => d.recall('mzxid', { path: path(d), mzxid: 0, pzxid: 0 })) }),
 };
 
+const znodeImage = (d) => ({
+  ...{ number: 0, path: '', data: d.maybe(d.bytes(), 0.8), acl: znodeOperation(d).acl },
+  ...{ lifetime: d.below(5), ttlMs: d.below(9), creations: d.of(0, 9, 2 ** 31), aversion: 0 },
+});
+const undo = {
+  mark: (d) => ({ timeMs: d.maybe(d.nowMs, 0.8), historyBytesMax: d.of(0, 900, 9_000, 9_000) }),
+  revertTree: (d) => ({
+    timeMs: d.nowMs,
+    changes: d.some(() => ({
+      path: path(d),
+      image: d.maybe(znodeImage(d), 0.7),
+      seen: d.maybe({ zxid: 2 * d.index, aversion: d.below(2) }, 0.5),
+    })),
+  }),
+};
+
 const importedRecord = (d) => ({
   ...{ value: d.bytes(), flags: d.id(), takenCount: d.below(3) },
   ...{ createRevision: d.recent(), version: d.maybe(d.below(9)) },
@@ -625,7 +641,7 @@ const versions = { raise: (d) => ({ version: d.whole(1, d.latestVersion) }) };
 export const DRAWN_COMMANDS = {
   ...{ keyspace, leases, members, alarms, auth, versions, sessions, batches, tree, catalogue },
   ...{ groups, accessKeys, queueDirectory, queues, files, imports, topicDirectory, topics, setup },
-  ...{ observers, autopilot, placements, namespaces },
+  ...{ observers, autopilot, placements, namespaces, undo },
 };
 
 /** Draws a command of a module, of this kind or any. */
@@ -663,6 +679,7 @@ export const MIXES = {
     'placements placements.move placements.confirm placements.confirm placements.confirm members.add members.publish',
   ),
   namespaces: mix('namespaces namespaces namespaces.create auth accessKeys'),
+  undo: mix('undo undo tree tree.write tree.write tree.multi tree.import keyspace.put'),
   setup: mix('setup setup auth'),
   queueDirectory: mix('queueDirectory'),
   queues: mix('queues queues.send queues.sendJob queues.take queues.tick'),

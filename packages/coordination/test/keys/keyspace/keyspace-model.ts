@@ -95,6 +95,7 @@ export class KeyspaceModel {
       case 'autopilot':
       case 'placements':
       case 'namespaces':
+      case 'undo':
       case 'imports':
         throw new Error('not a part of this model');
       case 'leases': {

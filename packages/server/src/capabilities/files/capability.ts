@@ -30,6 +30,11 @@ export const files: Capability<FileSettings> = {
     }),
   },
   helpLines: [['files', 'copy, list and restore files; manage buckets']],
+  undo: {
+    name: 'files',
+    summary: 'take a bucket, folder or file back to an earlier time',
+    load: async () => (await import('./commands/undo-files.ts')).undoFiles,
+  },
   dev: {
     usesAccessKeys: true,
     ports: [

@@ -8,11 +8,16 @@ import { editsOf } from '../../host/page-calls/allowed-actions.ts';
 import { ROWS_MAX } from '../../host/page-calls/limits.ts';
 import { actionsOf, type OwnAction } from '../../host/page-calls/own-action.ts';
 import type { PageCall, PageCallTable } from '../../host/page-calls/page-call.ts';
+import { undoInPage } from '../../services/undo/undo-in-page.ts';
+import { undoFiles } from './commands/undo-files.ts';
 import { downloadTicket, namedFile, namedMoment, uploadTicket } from './dashboard-transfers.ts';
 
 export function dashboardPart(host: Host, isOn: boolean): DashboardPart {
   const ask = actionsOf(host.calls, 'files');
+  const [filesUndoPreview, filesUndo] = undoInPage(host, () => undoFiles);
   const calls = {
+    filesUndoPreview,
+    filesUndo,
     fileStore: (call) => describeFileStore(call, ask),
     folder: (call) => listFolder(call, ask),
     async trash(call) {

@@ -10,6 +10,12 @@ export const keys: Capability<object> = {
   flags: {},
   clientCertificates: { etcd: 'usual', metrics: 'usual' },
   configure: () => ({ settings: {}, urls: [] }),
+  undo: {
+    name: 'keys',
+    summary: 'take the keys below a prefix back to an earlier time',
+    load: async () => (await import('./undo-keys.ts')).undoKeys,
+  },
+  dashboard: async (host) => (await import('./dashboard-calls.ts')).dashboardPart(host),
   dev: { ports: [] },
   managed: {
     isOnByDefault: true,

@@ -15,6 +15,11 @@ export const zookeeper: Capability<ZooKeeperSettings> = {
   configure: configureZooKeeper,
   tools: { names: ['import-znodes'], load: async () => (await import('./commands/tools.ts')).addTools },
   helpLines: [['import-znodes', 'copy the data of a running ZooKeeper']],
+  undo: {
+    name: 'znodes',
+    summary: 'take a subtree back to an earlier time',
+    load: async () => (await import('./undo-znodes.ts')).undoZnodes(),
+  },
   dev: {
     ports: [
       {
@@ -44,7 +49,7 @@ export const zookeeper: Capability<ZooKeeperSettings> = {
         .join(' '),
     load: async (ofMember) => (await import('./namespace.ts')).serveNamespace(ofMember),
   },
-  dashboard: async (_, settings) => (await import('./dashboard-calls.ts')).dashboardPart(settings),
+  dashboard: async (host, settings) => (await import('./dashboard-calls.ts')).dashboardPart(host, settings),
   async leaveOut(site) {
     const { treeModule } = await import('@synod/coordination/tree/tree-module.ts');
     site.dropFromMain([treeModule]);

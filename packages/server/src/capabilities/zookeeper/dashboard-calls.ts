@@ -3,7 +3,7 @@
  * certificate give none, because they may be those of a proxy.
  */
 
-import { SASL_SUPER } from '@synod/coordination/tree/access-lists.ts';
+import { permits, SASL_SUPER } from '@synod/coordination/tree/access-lists.ts';
 import { TREE_ERROR } from '@synod/coordination/tree/tree-errors.ts';
 import { treeModule } from '@synod/coordination/tree/tree-module.ts';
 import type { TreeReading } from '@synod/coordination/tree/tree-reading.ts';
@@ -21,14 +21,29 @@ import {
 } from '../../capabilities/zookeeper/rights/authentication.ts';
 import type { ZooKeeperSettings } from '../../capabilities/zookeeper/settings/settings.ts';
 import type { DashboardPart } from '../../host/contract/capability.ts';
+import type { Host } from '../../host/host.ts';
 import { BRANCHES_MAX } from '../../host/page-calls/limits.ts';
 import type { PageCall, PageCallTable } from '../../host/page-calls/page-call.ts';
 import { PageRefusal } from '../../host/page-calls/page-refusal.ts';
 import { byteString } from '../../host/page-calls/shown-values.ts';
 import type { ReadSteps } from '../../host/read-in-steps.ts';
+import { undoInPage } from '../../services/undo/undo-in-page.ts';
+import { undoZnodes } from './undo-znodes.ts';
 
-export function dashboardPart(settings: ZooKeeperSettings | undefined): DashboardPart {
+export function dashboardPart(host: Host, settings: ZooKeeperSettings | undefined): DashboardPart {
+  const [znodesUndoPreview, znodesUndo] = undoInPage(host, (call) => {
+    const identities = identitiesOf(call, settings);
+    return undoZnodes(({ acl }) => {
+      if (!permits(acl, PERMISSION.admin, identities))
+        throw new PageRefusal(
+          403,
+          'An undo needs the admin permission on every znode in and above the subtree. Enter a digest that has it.',
+        );
+    });
+  });
   const calls = {
+    znodesUndoPreview,
+    znodesUndo,
     znodes: (call) => listZnodes(call, settings),
     znode: (call) => readZnode(call, settings),
   } satisfies PageCallTable;

@@ -15,6 +15,7 @@ import type { BackupShare, BackupUnderWay, RestoredPart, RestoreSite } from './b
 import type { ManagedSupport } from './managed.ts';
 import type { NamespaceSupport } from './namespace.ts';
 import type { StartSimulated } from './simulation.ts';
+import type { UndoKind } from './undo.ts';
 
 /** Every member and many commands load this object, so its file imports little. The rest loads on demand. */
 export type Capability<Settings = unknown> =
@@ -53,6 +54,8 @@ interface CapabilityOn<OwnHost, Settings> {
   readonly namespace?: NamespaceSupport<Settings>;
   /** Loaded when a browser first asks, also at a member where the capability is off. */
   dashboard?(host: Host, settings: Settings | undefined): Promise<DashboardPart>;
+  /** Its command `synod undo NAME`. */
+  readonly undo?: { readonly name: string; readonly summary: string; load(): Promise<UndoKind> };
   /** Loads what it runs in the members of `synod/testing`. Undefined: it is not there. */
   readonly simulated?: () => Promise<StartSimulated>;
   /**

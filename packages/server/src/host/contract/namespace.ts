@@ -14,7 +14,7 @@ export interface NamespaceSupport<Settings> {
   readonly protocol: string;
   /** For the TLS handshake, preferred ones first. */
   readonly alpn: readonly string[];
-  /** Its clients can read earlier revisions. Otherwise the namespace keeps them for only a minute. */
+  /** Its clients can read earlier revisions. Otherwise the namespace always compacts by itself. */
   readonly readsHistory?: true;
   /** Its logins need the password itself. So root also gets it as an access key. */
   readonly checksSecrets?: true;

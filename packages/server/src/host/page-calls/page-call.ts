@@ -66,6 +66,11 @@ export class PageCall {
     return readInSteps<State, Answer>(this.work, (look) => this.read(module, look), begin);
   }
 
+  /** Lets other work run. Rejects when the visitor has left. */
+  async turn(): Promise<void> {
+    await this.work.turn();
+  }
+
   /** The same call, for a read that goes on after its answer. */
   within(work: Work): PageCall {
     return new PageCall(this.service, this.visitor, this.fields, this.tickets, work);

@@ -46,7 +46,7 @@ export class KeptNamespace implements NamespaceKeeper {
         storeBytesMax: Number.POSITIVE_INFINITY,
         autoCompaction: around.protocols.get(namespace.protocol)?.readsHistory
           ? config.autoCompaction
-          : BRIEF_HISTORY,
+          : (config.autoCompaction ?? BRIEF_HISTORY),
         corruptionChecks: config.corruptionChecks,
       },
       serve: (state) => {

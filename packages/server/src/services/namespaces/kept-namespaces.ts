@@ -12,6 +12,7 @@ import { namespaceUrls } from './namespace-port.ts';
 import { ABOUT_KEPT, type NamespaceQuestion, type NamespaceReport } from './namespace-questions.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 import { takeRouted } from './routing.ts';
+import type { ServedNamespace } from './served-namespace.ts';
 
 export class KeptNamespaces {
   private readonly around: NamespaceSurroundings;
@@ -56,9 +57,13 @@ export class KeptNamespaces {
     return [];
   }
 
+  served(group: string): ServedNamespace | undefined {
+    return this.kept.get(group)?.served;
+  }
+
   takeRouted(stream: Socket, from: MemberId): Promise<void> {
     return takeRouted(stream, (group) => {
-      const served = this.kept.get(group)?.served;
+      const served = this.served(group);
       if (served?.takesClients !== true) return undefined;
       return (socket) => this.around.host.listeners.connections.admit(socket) && served.accept(socket, from);
     });

@@ -29,5 +29,5 @@ export const PIECE_WAIT_MS = 60_000;
 /** As base64 it fits into a request of the usual limit. */
 export const PIECE_BYTES_MAX = 512 * 1024;
 
-/** For a protocol whose clients cannot read history. A long list needs its revision until it is built. */
-export const BRIEF_HISTORY = { kind: 'periodic', periodMs: 60_000 } as const;
+/** For a protocol whose clients cannot compact, if the member does not compact by itself. It leaves time for an undo. */
+export const BRIEF_HISTORY = { kind: 'periodic', periodMs: 3_600_000 } as const;

@@ -2,6 +2,7 @@
 
 import { type NamespaceRecords, namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
 import type { Protocol } from '../../host/host.ts';
+import { UNDO_IN_NAMESPACE } from '../undo/serve-undo.ts';
 import type { KeptNamespaces } from './kept-namespaces.ts';
 import { ROUTE_STREAM } from './limits.ts';
 import { ABOUT_KEPT } from './namespace-questions.ts';
@@ -21,6 +22,7 @@ export class Namespaces implements Protocol {
     host.members.serve(ABOUT_KEPT, async (question) =>
       this.keepsNone ? [] : (await this.load()).answer(question),
     );
+    host.members.serve(UNDO_IN_NAMESPACE, (call) => this.kept?.served(call.group)?.undo(call) ?? []);
     host.streams.serve(ROUTE_STREAM, (stream, from) => {
       if (this.kept === undefined) stream.destroy();
       else this.kept.takeRouted(stream, from).catch(() => stream.destroy());

@@ -13,8 +13,10 @@ import {
 import { dismiss } from '@synod/network/sockets/dismissal.ts';
 import type { GroupState, PlacedGroup, ServedCopy } from '../../engine/groups/groups-api.ts';
 import type { Protocol } from '../../host/host.ts';
+import { OwnCallError } from '../../host/own-calls.ts';
 import { isServiceFailure, read, submit } from '../../host/service-calls.ts';
 import type { SharedRate } from '../../host/shared-rate.ts';
+import { type PassedAnswer, type PassedCall, serveUndo, UNDO_CALLS } from '../undo/serve-undo.ts';
 import { IDLE_DISMISSED_MS, POLL_MS } from './limits.ts';
 import { type NamespaceHost, namespaceHost } from './namespace-host.ts';
 import { namespaceUrls, portAt } from './namespace-port.ts';
@@ -95,6 +97,26 @@ export class ServedNamespace implements ServedCopy {
     return service.compactRevision >= current;
   }
 
+  /** For the cluster's root. */
+  async undo({ action, input }: PassedCall): Promise<PassedAnswer[]> {
+    if (this.running === undefined) return [];
+    try {
+      return [
+        {
+          output: await this.running.host.calls.call({
+            service: UNDO_CALLS.name,
+            action,
+            input,
+            caller: MEMBER_CALLER,
+          }),
+        },
+      ];
+    } catch (error) {
+      if (!(error instanceof OwnCallError)) throw error;
+      return [{ status: error.status, message: error.message }];
+    }
+  }
+
   async vacate(): Promise<void> {
     this.isLeaving = true;
     const idle = setTimeout(() => {
@@ -149,6 +171,7 @@ export class ServedNamespace implements ServedCopy {
     const serve = await support?.load(config.capabilities[support.capability]);
     if (serve === undefined || this.isLeaving) return;
     const host = namespaceHost(this.around, { ...namespace, rate }, this.state);
+    serveUndo(host, this.state.closing);
     const own = namespaceUrls(config, 'listenClientUrls', namespace.port);
     // A member with only Unix sockets still serves what others pass on.
     const urls = own.length > 0 ? own : [`http://localhost:${portAt(config, namespace.port)}`];

@@ -14,7 +14,7 @@ import { callFiles, entriesOf, type FoundPath } from './file-calls.ts';
 import { keyText } from './file-texts.ts';
 
 /** As base64 it fits into a request of the default size. */
-const PIECE_BYTES = 768 * 1024;
+export const PIECE_BYTES = 768 * 1024;
 const COPIES_AT_ONCE = 64;
 /** These errors of the file system are about one name. The rest of a folder can still be copied. */
 const NAME_PROBLEMS: Readonly<Record<string, string>> = {

@@ -10,6 +10,7 @@ import { reportHealth } from './health-report.ts';
 import { PiecewiseUploads, type UploadPiece } from './piecewise-uploads.ts';
 import type { ThreadCalls } from './thread-calls.ts';
 import type { ThreadKeeper } from './thread-keeper.ts';
+import { undoActions } from './undo-actions.ts';
 
 type Question<Kind extends keyof FileQuestions> = Parameters<FileQuestions[Kind]>[0];
 type Change<Kind extends keyof FileChanges> = Parameters<FileChanges[Kind]>[0];
@@ -29,6 +30,7 @@ export function adminActions(keeper: ThreadKeeper, member: ThreadCalls<MemberThr
   const uploads = new PiecewiseUploads(files);
   const done = () => ({});
   return {
+    ...undoActions(files, uploads),
     buckets: async (_: object) => ({
       buckets: (await files.ask('buckets', {})).map(({ attributes, ...facts }) => facts),
     }),

@@ -25,5 +25,9 @@ export const FILE_CALLS = ownService<FileAdminActions>({
     createSnapshot: CHANGE,
     deleteSnapshot: CHANGE,
     health: READ,
+    undoLocate: READ,
+    undoList: READ,
+    undoWrite: CHANGE,
+    undoUpload: CHANGE,
   },
 });

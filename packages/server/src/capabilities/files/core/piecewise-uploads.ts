@@ -1,7 +1,9 @@
 /** The uploads of `synod files cp`, whose bytes come in a row of calls to one member. */
+
 import { createHash, type Hash, randomUUID } from 'node:crypto';
 import { PassThrough } from 'node:stream';
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
+import type { PutFile } from '@synod/coordination/files/model/file-changes.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
 import mime from 'mime/lite';
@@ -16,6 +18,8 @@ export interface UploadPiece extends FilePlace {
   readonly base64: string;
   /** Marks the last piece, and is the MD5 of them all. */
   readonly md5?: string | undefined;
+  /** For a file from a backup. Counts in the first piece. */
+  readonly restores?: Pick<PutFile, 'ifRevision' | 'etag' | 'attributes'>;
 }
 
 interface Upload {
@@ -56,7 +60,7 @@ export class PiecewiseUploads {
     return { upload: id };
   }
 
-  private async begin({ bucket, key }: FilePlace): Promise<string> {
+  private async begin({ bucket, key, restores }: UploadPiece): Promise<string> {
     const { files } = this;
     await files.ask('mayPut', { bucket, key, size: 0 });
     if (this.open.size >= UPLOADS_MAX)
@@ -67,7 +71,7 @@ export class PiecewiseUploads {
     const type = mime.getType(key);
     const attributes = type === null ? {} : { [ATTRIBUTE.contentType]: type };
     const written = files.write(source, (body) =>
-      files.change('put', { bucket, key, body, etag: hash.digest('hex'), attributes }),
+      files.change('put', { etag: hash.digest('hex'), attributes, ...restores, bucket, key, body }),
     );
     // The next piece gets a failure, if one comes.
     written.catch(() => {});

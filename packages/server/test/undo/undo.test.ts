@@ -1,0 +1,184 @@
+/** `synod undo` and the dashboard's undo, against a member in this process. */
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
+import { runClientCommand } from '../../src/cli/run-client-command.ts';
+import { undoMomentOf } from '../../src/services/undo/undo-moment.ts';
+import { endpointOf } from '../backup/test-backups.ts';
+import { DoorClient } from '../capabilities/files/door-client.ts';
+import { SETTINGS as FILES, untilOutcome } from '../capabilities/files/served-doors.ts';
+import { RecordedTerminal, run } from '../cli/client/recorded-terminal.ts';
+import { DashboardClient, SETTINGS } from '../dashboard/dashboard-client.ts';
+import { TestCluster } from '../member/test-cluster.ts';
+import {
+  assertRefused,
+  createNamespace,
+  enableAuth,
+  portAt,
+  through,
+} from '../namespaces/test-namespaces.ts';
+
+const cluster = await TestCluster.started({ after }, { size: 1, files: FILES, dashboard: SETTINGS });
+const member = cluster.members[0]!;
+const page = new DashboardClient(member);
+const synod = page.synod.bind(page);
+const s3 = new DoorClient(member.running!.protocolPorts['s3']![0]!);
+await untilOutcome(s3, 'GET /', '200');
+const target = mkdtempSync(join(tmpdir(), 'synod-undo-test-'));
+after(() => rmSync(target, { recursive: true }));
+
+const wordsOf = (line: string): string[] => [...line.split(' '), endpointOf(member)];
+const refused = (line: string, reason: RegExp) => assertRefused(reason, ...wordsOf(line));
+const keys = async (prefix: string) => (await synod(`get --prefix ${prefix}`)).trim().replaceAll('\n', ' ');
+const revision = async () => JSON.parse(await synod('get x -w json')).header.revision;
+const wayBack = (output: string): string => `${/undo: synod (.*) --endpoints/.exec(output)![1]} --yes`;
+
+/** A time at which the history has the present data. */
+function markedTime(subject: string): Promise<string> {
+  return until('the present is marked', async () => {
+    const time = new Date().toISOString();
+    const { stdout } = await run(wordsOf(`undo ${subject} --at ${time} --dry-run`));
+    return stdout.includes(' 0 to create, 0 to change, 0 to delete.\nNothing') && time;
+  });
+}
+
+/** Says yes after another client has written, and expects that this name is left. */
+async function race(line: string, name: string, write: () => Promise<unknown>): Promise<void> {
+  async function* answer() {
+    await write();
+    yield Buffer.from('y\n');
+  }
+  const terminal = new RecordedTerminal();
+  Object.assign(terminal, { isInteractive: true, stdin: answer() });
+  assert.equal(await runClientCommand(wordsOf(line), {}, terminal), 1);
+  assert.deepEqual(terminal.stdout.match(/(?<=left +)\S+/g), [name], terminal.stderr);
+}
+
+test('U1 keys go back to a time after the user agrees, and the printed command undoes that', async () => {
+  await synod('put a/1 old', 'put a/2 old', 'put a/same old', 'put a0 old');
+  const time = await markedTime('keys a');
+  await synod('del a/1', 'put a/2 new', 'put a/3 new', 'put a0 new');
+  const before = await revision();
+  await refused(`undo keys a/ --at ${time}`, /nothing was changed. Add --yes/);
+  const output = await synod(`undo keys a/ --at ${time} --yes`);
+  assert.match(output, /from the history.\n +create +a\/1\n +change +a\/2\n +delete +a\/3\n/);
+  assert.equal(await keys('a'), 'a/1 old a/2 old a/same old a0 new');
+  assert.equal(await revision(), before + 1);
+  await synod(wayBack(output));
+  assert.equal(await keys('a'), 'a/2 new a/3 new a/same old a0 new');
+  await race(`undo keys a/ --at ${time}`, 'a/2', () => synod('put a/2 raced'));
+  assert.equal(await keys('a/'), 'a/1 old a/2 raced a/same old');
+});
+
+test('U3 leased keys and schedules stay as they are, with the history and with a backup', async () => {
+  const lease = await page.contend('b/lock');
+  await synod('put b/plain old', 'put b/schedules/job/decided old', `backup create ${target}`);
+  const [at, time] = [await revision(), new Date().toISOString()];
+  await synod(`lease revoke ${lease}`, 'put b/schedules/job/decided new');
+  await page.contend('b/lock');
+  const wanted = await keys('b/');
+  await synod('del b/plain', `undo keys b/ --at ${at} --yes`);
+  assert.equal(await keys('b/'), wanted);
+  await synod('del b/plain', 'compaction now');
+  await refused(`undo keys b/ --at ${time}`, /history does not have.*--from/);
+  await refused(`undo keys b/ --at 1w --from ${target}`, /nor a backup/);
+  await refused('undo keys b/ --at 99999', /the latest is/);
+  assert.match(await synod(`undo keys b/ --at ${time} --from ${target} --yes`), /from the backup/);
+  assert.equal(await keys('b/'), wanted);
+});
+
+test('the keys of a Consul namespace come back with their flags, and without their locks', async () => {
+  const port = portAt(member, await createNamespace(cluster, 'shop', '--protocol=consul'));
+  const consul = async (method: string, path: string) =>
+    JSON.parse(await (await fetch(`http://127.0.0.1:${port}/v1/${path}`, { method })).text());
+  await consul('PUT', `kv/c/lock?acquire=${(await consul('PUT', 'session/create')).ID}`);
+  await consul('PUT', 'kv/c/plain?flags=42');
+  const [{ ModifyIndex }] = await consul('GET', 'kv/c/plain');
+  const { id } = JSON.parse(await synod(`backup create ${target} -w json`));
+  for (const source of [`--at ${ModifyIndex}`, `--from ${target} --backup ${id}`]) {
+    await consul('DELETE', 'kv/c?recurse');
+    await synod(`undo keys c/ --namespace shop ${source} --yes`);
+    const [{ Key, Flags }, ...others] = await consul('GET', 'kv/c?recurse');
+    assert.deepEqual([Key, Flags, others], ['c/plain', 42, []]);
+  }
+  assert.equal(await keys('c/'), '');
+});
+
+test('files come back with their data and attributes, and one that is written meanwhile is left', async () => {
+  const body = randomBytes(2_000_000);
+  await s3.ok('PUT /team');
+  await s3.ok('PUT /team/d-beside', {}, randomBytes(300_000));
+  await s3.ok('PUT /team/d/gr%C3%BCn', { 'x-amz-meta-owner': 'ann' }, body);
+  await s3.ok('PUT /team/d/small', {}, 'old');
+  await s3.ok('PUT /team/d/empty/');
+  const { id } = JSON.parse(await synod(`backup create ${target} -w json`));
+  const names = async () => (await synod('files ls -r team')).match(/\S+$/gm)!.length;
+  for (const source of [`--at ${await markedTime('files team')}`, `--from ${target} --backup ${id}`]) {
+    const line = `undo files team/d ${source}`;
+    await synod('files rm -r team/d', 'files cp - files:team/d/new', 'files cp - files:team/d-beside');
+    await synod(wayBack(await synod(`${line} --yes`)));
+    assert.equal(await names(), 2);
+    await race(line, 'd/small', () => s3.ok('PUT /team/d/small', {}, 'raced'));
+    assert.match(await synod(`${line} --yes`), /Made 1 of 1/);
+    const { bytes, headers } = await s3.ok('GET /team/d/gr%C3%BCn');
+    assert.ok(bytes.equals(body) && headers['x-amz-meta-owner'] === 'ann');
+    assert.equal(await synod('files cp files:team/d/small -'), 'old');
+    assert.equal(await synod('files cp files:team/d-beside -'), 'other\n');
+    assert.equal(await names(), 4);
+  }
+  await refused('undo files team --at 1w', /history does not have/);
+});
+
+test('U2 the dashboard makes the changes of its preview, and leaves what was written since', async () => {
+  await synod('put e/1 old', 'put e/2 old');
+  const request = { path: 'e/', at: `${await revision()}`, digest: '' };
+  await synod('del --prefix e/');
+  const { now, total } = await page.call('keysUndoPreview', request);
+  await synod('put e/2 raced');
+  assert.deepEqual((await page.call('keysUndo', { ...request, now, total })).left, ['e/2']);
+  assert.equal(await keys('e/'), 'e/1 old e/2 raced');
+  assert.equal(await page.status('keysUndoPreview', { ...request, at: 'soon' }), 400);
+});
+
+test('U6 a user undoes only keys that it may read and write, and a tenant reaches no other namespace', async () => {
+  const tenant = through(member, await createNamespace(cluster, 'tenant'));
+  await assertRefused(/no such namespace/, tenant, 'undo', 'keys', 'c/', '--at=1', '--namespace=shop');
+  await synod('user add ann:secret', 'role add team', 'user grant-role ann team', 'put f/1 old');
+  for (const grant of ['readwrite f/', 'read g/', 'write h/'])
+    await synod(`role grant-permission team --prefix ${grant}`);
+  const flags = `--at ${await revision()} --yes --user=ann:secret`;
+  await enableAuth(endpointOf(member));
+  await synod('del f/1', `undo keys f/ ${flags}`);
+  assert.equal(await keys('f/'), 'f/1 old');
+  for (const subject of [
+    'keys f',
+    'keys g/',
+    'keys h/',
+    'keys f/ --namespace shop',
+    'znodes /a',
+    'files team',
+  ])
+    await refused(`undo ${subject} ${flags}`, /permission denied/);
+});
+
+test('moments are read as people write them', () => {
+  const nowMs = new Date(2027, 2, 10, 15).getTime();
+  const times = {
+    '10m ago': nowMs - 600_000,
+    '1h30m': nowMs - 5_400_000,
+    '2 days ago': nowMs - 172_800_000,
+    '9:05': new Date(2027, 2, 10, 9, 5),
+    'Yesterday 18:00:30': new Date(2027, 2, 9, 18, 0, 30),
+    '2027-03-01': new Date(2027, 2, 1),
+    '2027-03-01 12:00 UTC': Date.UTC(2027, 2, 1, 12),
+    '2027-03-01T12:00:00,5+0200': Date.UTC(2027, 2, 1, 10, 0, 0, 500),
+  };
+  for (const [text, time] of Object.entries(times))
+    assert.deepEqual(undoMomentOf(text, nowMs), { timeMs: Number(time) }, text);
+  for (const text of [' ', '10 ago', '1 month ago', '-5m', '2027-02-30', '25:00', '16:00'])
+    assert.throws(() => undoMomentOf(text, nowMs), /no moment|future/, text);
+});
