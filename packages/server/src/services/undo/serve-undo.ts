@@ -70,7 +70,7 @@ async function mark(host: BasicHost): Promise<void> {
   await submit(
     service,
     undoModule,
-    { module: 'undo', kind: 'mark', timeMs: Date.now(), historyBytesMax },
+    { module: 'undo', kind: 'mark', timeMs: host.time.nowMs(), historyBytesMax },
     MEMBER_CALLER,
   );
 }

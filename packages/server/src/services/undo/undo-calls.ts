@@ -150,11 +150,15 @@ export function undoActions(host: BasicHost) {
       const changes = textsIn(call, 'writes').map((one) =>
         REVERSAL.read(new ByteReader(Buffer.from(one, 'base64'))),
       );
-      const command = { module: 'undo', kind: 'revertTree', timeMs: Date.now(), changes } as const;
+      const command = { module: 'undo', kind: 'revertTree', timeMs: host.time.nowMs(), changes } as const;
       return { left: answered(await submit(service, undoModule, command, call.caller)).left };
     },
-    /** Says whose backups suit. */
-    identify: async (_: object) => ({ clusterId: service.clusterId, namespace: host.namespace?.name }),
+    /** Says whose backups suit, and from when an age counts. */
+    identify: async (_: object) => ({
+      clusterId: service.clusterId,
+      namespace: host.namespace?.name,
+      nowMs: host.time.nowMs(),
+    }),
   };
 }
 

@@ -17,20 +17,16 @@ const READ_LENGTH_MAX = 4 * 2 ** 20;
 /** The calls for the preview and for the change. */
 export function undoInPage(host: Host, kindFor: (call: PageCall) => UndoKind) {
   const answer = (writes: boolean) => (call: PageCall) =>
-    undo(memberOf(host, call), kindFor(call), call, writes).catch((error) => {
+    undo(host, kindFor(call), call, writes).catch((error) => {
       throw error instanceof CommandFailure ? new PageRefusal(400, `${error.message}.`) : error;
     });
   return [answer(false), editsOf(host, 'path', 'at')('changes were undone', answer(true))] as const;
 }
 
-async function undo(
-  member: CallMember,
-  kind: UndoKind,
-  { fields }: PageCall,
-  writes: boolean,
-): Promise<ShownUndo> {
-  const subject = kind.open(member, fields.bytes('path'));
-  const { past, now } = await locate(kind, subject, undoMomentOf(fields.text('at')));
+async function undo(host: Host, kind: UndoKind, call: PageCall, writes: boolean): Promise<ShownUndo> {
+  const { fields } = call;
+  const subject = kind.open(memberOf(host, call), fields.bytes('path'));
+  const { past, now } = await locate(kind, subject, undoMomentOf(fields.text('at'), host.time.nowMs()));
   if (past === undefined)
     throw new PageRefusal(
       400,

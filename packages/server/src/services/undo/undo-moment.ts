@@ -9,12 +9,14 @@ const UNITS: readonly (readonly [RegExp, milliseconds: number])[] = [
   [/^(d|days?)$/, 86_400_000],
   [/^(w|weeks?)$/, 604_800_000],
 ];
+/** The user's clock may be this far ahead of the cluster's. */
+const SKEW_MS = 5_000;
 const AGE_PART = /(\d{1,9}(?:\.\d+)?) ?([a-z]+) ?/gy;
 const TIME =
   /^(?:(\d{4}-\d\d-\d\d|today|yesterday)(?:[t ]|$))?(?:(\d\d?)(:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(z|utc|[+-]\d\d:?\d\d)?)?$/;
 
 /** A time without a zone is local. @throws CommandFailure */
-export function undoMomentOf(given: string, nowMs = Date.now()): UndoMoment {
+export function undoMomentOf(given: string, nowMs: number): UndoMoment {
   const text = given.trim().toLowerCase();
   if (/^\d{1,15}$/.test(text)) return { position: Number(text) };
   const ageMs = ageMsOf(text.replace(/ ago$/, ''));
@@ -23,7 +25,7 @@ export function undoMomentOf(given: string, nowMs = Date.now()): UndoMoment {
     throw badArguments(
       `${JSON.stringify(given)} is no moment: give an age ("10m ago"), a time (14:30, "yesterday 9:00", 2027-03-01T12:00Z) or a revision`,
     );
-  if (timeMs > nowMs)
+  if (timeMs > nowMs + SKEW_MS)
     throw badArguments(`${new Date(timeMs).toISOString()} is in the future: add a day or a time zone`);
   return { timeMs };
 }

@@ -49,6 +49,7 @@ interface Undo {
   readonly context: UndoContext;
   readonly kind: UndoKind;
   readonly subject: UndoSubject;
+  readonly cluster: { readonly clusterId: string; readonly namespace: string | undefined };
   readonly now: number;
 }
 
@@ -81,7 +82,8 @@ async function run(context: UndoContext, kind: UndoKind): Promise<number> {
   if ((at === '') === (backup === ''))
     throw badArguments('give either --at, such as --at "10m ago", or --backup');
   if (backup !== '' && from === '') throw badArguments('--backup needs the target that has it: add --from');
-  const moment = at === '' ? {} : undoMomentOf(at);
+  const cluster = await callService(context, UNDO_CALLS, 'identify', {});
+  const moment = at === '' ? {} : undoMomentOf(at, cluster.nowMs);
   const call: CallMember = (service, action, input) => {
     if (context.terminal.interrupted.aborted) throw new CommandFailure(EXIT_FAILED, 'interrupted');
     return callService(
@@ -93,7 +95,7 @@ async function run(context: UndoContext, kind: UndoKind): Promise<number> {
   };
   const subject = kind.open(call, path);
   const { past, now } = await locate(kind, subject, moment);
-  const undo = { context, kind, subject, now };
+  const undo = { context, cluster, kind, subject, now };
   if (past !== undefined) {
     const text = `${momentText(kind, past)}, from the history`;
     return await carryOut(undo, {
@@ -115,12 +117,7 @@ async function run(context: UndoContext, kind: UndoKind): Promise<number> {
 
 async function fromBackup(undo: Undo, repository: BackupRepository, { timeMs }: UndoMoment): Promise<number> {
   const { flags, terminal } = undo.context;
-  const { clusterId, namespace = flags.namespace } = await callService(
-    undo.context,
-    UNDO_CALLS,
-    'identify',
-    {},
-  );
+  const { clusterId, namespace = flags.namespace } = undo.cluster;
   const id =
     timeMs === undefined
       ? await repository.find(flags.backup)
