@@ -1,11 +1,13 @@
 /** The drill of docs/operate/undo.md. The runner compares the load's own keys, znodes and files afterwards. */
+
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { RPC } from '@synod/client/rpc.ts';
 import { FILES } from '../../harness/stores/files.ts';
-import { KEYS } from '../../harness/stores/keys.ts';
+import { etcdClientAt, KEYS } from '../../harness/stores/keys.ts';
 import type { Item, Store, StoreClient } from '../../harness/stores/store.ts';
 import { ZNODES } from '../../harness/stores/znodes.ts';
 import { Section } from '../manual.ts';
@@ -17,12 +19,13 @@ import { init } from './managed.ts';
 /** In the order of the manual's lines. */
 const VICTIMS = [
   { store: KEYS, space: 'shop/config', items: itemsOf('', 100_000) },
-  { store: ZNODES, space: 'shop/config', items: itemsOf('', 5_000) },
-  { store: FILES, space: 'shop', items: itemsOf('config/', 1_500) },
+  { store: ZNODES, space: 'shop/config', items: itemsOf('', 3_000) },
+  { store: FILES, space: 'shop', items: itemsOf('config/', 1_100) },
 ] as const;
 /** Its name begins as that of the victims does. */
 const NEIGHBOUR = 'config-beside';
-const WRITES_AT_ONCE = 200;
+const WRITES_AT_ONCE = 50;
+const TRANSACTION_PUTS = 128;
 /** The command runs this long between two looks at its progress. */
 const STEP_MS = 30;
 
@@ -88,7 +91,14 @@ export const MISTAKE: Drill = {
 };
 
 async function fill(site: Site): Promise<void> {
-  for (const victim of VICTIMS)
+  const [keys, ...others] = VICTIMS;
+  const etcd = etcdClientAt(site.founders[0].addresses, site.access);
+  const puts = keys.items.map(([name, value]) => ({ request_put: { key: `${keys.space}/${name}`, value } }));
+  const transact = async (): Promise<void> => {
+    while (puts.length > 0) await etcd.call(RPC.txn, { success: puts.splice(-TRANSACTION_PUTS) });
+  };
+  await Promise.all(Array.from({ length: 16 }, transact)).finally(() => etcd.close());
+  for (const victim of [{ ...keys, items: [] }, ...others])
     for (const one of [{ ...victim, space: 'shop', items: [[NEIGHBOUR, 'first'] as const] }, victim])
       await using(site, one, async (client) => {
         await client.prepare?.();
@@ -135,6 +145,6 @@ async function forAll(items: readonly Item[], write: (item: Item) => Promise<unk
 function itemsOf(folder: string, count: number): Item[] {
   return Array.from({ length: count }, (_, at) => [
     `${folder}item-${at}`,
-    `${at},`.repeat(at < 20 ? 40_000 : 3),
+    `${at},`.repeat(at < 8 ? 40_000 : 3),
   ]);
 }

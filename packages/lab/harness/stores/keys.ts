@@ -2,7 +2,7 @@
 import { parseEndpoint } from '@synod/client/endpoint.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { RPC } from '@synod/client/rpc.ts';
-import { urlAt } from '../everything-on.ts';
+import { type Access, type Addresses, urlAt } from '../everything-on.ts';
 import { readTls, type Store } from './store.ts';
 
 export const KEYS: Store = {
@@ -10,16 +10,7 @@ export const KEYS: Store = {
   groups: /^0$/,
   valueBytesMax: 500,
   open(at, access, space) {
-    const { ca, cert, key } = readTls(access) ?? {};
-    const client = new EtcdClient({
-      endpoints: [parseEndpoint(urlAt(at.client, access))!],
-      dialTimeoutMs: 2_000,
-      commandTimeoutMs: 10_000,
-      keepaliveTimeMs: 10_000,
-      keepaliveTimeoutMs: 10_000,
-      user: access.accessKey && { name: 'root', password: access.password },
-      tls: { authorities: ca, certificate: cert, key, isVerified: true, isDefault: false },
-    });
+    const client = etcdClientAt(at, access);
     const keyOf = (name: string): string => `${space}/${name}`;
     const put = (name: string, value: string) => client.call(RPC.put, { key: keyOf(name), value });
     return {
@@ -34,3 +25,16 @@ export const KEYS: Store = {
     };
   },
 };
+
+export function etcdClientAt(at: Addresses, access: Access): EtcdClient {
+  const { ca, cert, key } = readTls(access) ?? {};
+  return new EtcdClient({
+    endpoints: [parseEndpoint(urlAt(at.client, access))!],
+    dialTimeoutMs: 2_000,
+    commandTimeoutMs: 10_000,
+    keepaliveTimeMs: 10_000,
+    keepaliveTimeoutMs: 10_000,
+    user: access.accessKey && { name: 'root', password: access.password },
+    tls: { authorities: ca, certificate: cert, key, isVerified: true, isDefault: false },
+  });
+}
