@@ -6,7 +6,7 @@ export interface Named {
 }
 
 /** `keep`: the name differs, but is not an undo's business, such as a lock. */
-export type Effect = 'create' | 'change' | 'delete' | 'keep';
+type Effect = 'create' | 'change' | 'delete' | 'keep';
 
 export interface Difference<Write> extends Named {
   readonly effect: Effect;
@@ -14,7 +14,7 @@ export interface Difference<Write> extends Named {
   readonly write: Write;
 }
 
-export interface Pair<Item> extends Named {
+interface Pair<Item> extends Named {
   readonly past: Item | undefined;
   readonly now: Item | undefined;
 }

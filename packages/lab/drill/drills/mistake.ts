@@ -95,7 +95,7 @@ async function fill(site: Site): Promise<void> {
   const etcd = etcdClientAt(site.founders[0].addresses, site.access);
   const puts = keys.items.map(([name, value]) => ({ request_put: { key: `${keys.space}/${name}`, value } }));
   const transact = async (): Promise<void> => {
-    while (puts.length > 0) await etcd.call(RPC.txn, { success: puts.splice(-TRANSACTION_PUTS) });
+    while (puts.length > 0) await etcd.call(RPC.transaction, { success: puts.splice(-TRANSACTION_PUTS) });
   };
   await Promise.all(Array.from({ length: 16 }, transact)).finally(() => etcd.close());
   for (const victim of [{ ...keys, items: [] }, ...others])

@@ -117,9 +117,9 @@ export function undoActions(host: BasicHost) {
         const command = { module: 'batches', kind: 'run', operations, knownDelays: 0 } as const;
         const result = answered(await submit(service, batchesModule, command, caller));
         if (result.kind !== 'batch' || result.succeeded) break;
-        const { done = [], refused = [] } = Object.groupBy(operations, (_, at) => result.outcomes[at]!.kind);
-        left.push(...refused.map((one) => one.key));
-        operations = done;
+        const isDone = (at: number): boolean => result.outcomes[at]?.kind === 'done';
+        left.push(...operations.flatMap((one, at) => (isDone(at) ? [] : one.key)));
+        operations = operations.filter((_, at) => isDone(at));
       }
       return { left };
     },

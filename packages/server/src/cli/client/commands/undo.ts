@@ -130,7 +130,7 @@ async function fromBackup(undo: Undo, repository: BackupRepository, { timeMs }: 
     );
   const manifest = await repository.manifest(id);
   warnOfGaps(terminal, manifest);
-  const { OpenedBackup } = await import('../../../services/undo/opened-backup.ts');
+  const { OpenedBackup } = await import('../backup/opened-backup.ts');
   const past = new OpenedBackup(repository, manifest, namespace);
   return await carryOut(undo, {
     past,

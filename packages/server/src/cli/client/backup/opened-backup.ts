@@ -12,17 +12,17 @@ import {
 } from '@synod/coordination';
 import { COMMIT_BYTES } from '@synod/coordination/limits.ts';
 import { ImageReader } from '@synod/coordination/machine/image.ts';
-import { LmdbBackend } from '../../engine/storage/lmdb-backend.ts';
-import type { UndoBackup, WantedStore } from '../../host/contract/undo.ts';
-import { BackupProblem } from '../backup/backup-problem.ts';
+import { LmdbBackend } from '../../../engine/storage/lmdb-backend.ts';
+import type { UndoBackup, WantedStore } from '../../../host/contract/undo.ts';
+import { BackupProblem } from '../../../services/backup/backup-problem.ts';
 import {
   type BackupManifest,
   MAIN_GROUP,
   type StoredChunk,
   type StoredPart,
-} from '../backup/repository/manifest.ts';
-import type { BackupRepository } from '../backup/repository/repository.ts';
-import { NAMESPACES, type NamespaceFacts } from '../namespaces/namespace-backup.ts';
+} from '../../../services/backup/repository/manifest.ts';
+import type { BackupRepository } from '../../../services/backup/repository/repository.ts';
+import { NAMESPACES, type NamespaceFacts } from '../../../services/namespaces/namespace-backup.ts';
 
 export class OpenedBackup implements UndoBackup {
   private readonly repository: BackupRepository;
