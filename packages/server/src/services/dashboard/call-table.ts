@@ -80,7 +80,9 @@ function ownCalls({ host, settings, capabilities, clock, reports, backups }: Das
     locks: (call) => listLocks(call, clock),
     schedules: (call) => schedules.list(call),
     scheduleTroubles: (call) => schedules.troubles(call),
-    runSchedule: editsOf(host, 'base')('a run of a schedule was asked for', askForRun),
+    runSchedule: editsOf(host, 'base')('a run of a schedule was asked for', (call) =>
+      askForRun(call, host.time.nowMs()),
+    ),
     accounts: listAccounts,
     backups: ({ visitor }) => backups.list(visitor),
     backupHistory: (call) => actionsOf(host.calls, 'backup')(call, 'history'),

@@ -167,9 +167,12 @@ function troublesOfSchedule({ base, name, isUnattended, runs }: ShownSchedule): 
   return [{ tone: 'warn', fact, advice: 'Its runs show why.', place }];
 }
 
-export async function askForRun({ service, visitor, fields }: PageCall): Promise<Record<string, never>> {
+export async function askForRun(
+  { service, visitor, fields }: PageCall,
+  nowMs: number,
+): Promise<Record<string, never>> {
   const base = fields.bytes('base');
-  const request = runRequest(base, Date.now(), randomUUID());
+  const request = runRequest(base, nowMs, randomUUID());
   const compare = (name: string, result: 'equal' | 'greater') =>
     ({ span: { from: key(name), to: undefined }, target: 'modRevision', result, number: 0 }) as const;
   const command: Command = {
