@@ -65,3 +65,8 @@ export const REVOKED: HandshakeFailure = certificateFailure('CERT_REVOKED');
 export function isTlsStart(bytes: Uint8Array): boolean {
   return bytes[0] === 0x16 && (bytes.length < 2 || bytes[1] === 0x03);
 }
+
+export const DISTRUSTED: HandshakeFailure = {
+  kind: REVOKED.kind,
+  reason: 'the CA of its certificate was replaced after a leak. Give it a new certificate',
+};

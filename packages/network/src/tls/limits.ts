@@ -22,3 +22,6 @@ export const HELLOS_A_TURN = 8;
 export const PORT_PIECES_BYTES = 16 * 1024 * 1024;
 export const RECORD_BYTES = 16 * 1024;
 export const PIECE_BYTES_MAX = 1024 * 1024;
+
+/** How often a port with certified connections reads its TrustNotice. */
+export const NOTICE_POLL_MS = 500;

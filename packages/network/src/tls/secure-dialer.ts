@@ -1,12 +1,13 @@
 /** Connects to other members over TLS with this member's certificate. Accepts only members with a valid one. */
 
+import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import { openSocket, socketReady } from '../sockets/open-socket.ts';
 import { certificateHostOf, type SocketAddress } from '../sockets/socket-address.ts';
 import { CertificateFiles } from './certificate-files.ts';
 import { isAllowed } from './certificate-names.ts';
-import { REVOKED } from './handshake-failure.ts';
+import { DISTRUSTED, REVOKED } from './handshake-failure.ts';
 import type { TlsConfig } from './tls-config.ts';
 
 export class SecureDialer {
@@ -28,6 +29,7 @@ export class SecureDialer {
   async dial(address: SocketAddress, signal: AbortSignal, protocol?: string): Promise<TLSSocket> {
     const host = 'path' in address ? certificateHostOf(address.path) : address.host;
     const options = this.files.options();
+    const { notice } = this.files;
     const plain = await openSocket(address, signal);
     const socket = connect({
       ...options,
@@ -38,15 +40,18 @@ export class SecureDialer {
       ...(isIP(host) === 0 ? { servername: host } : {}),
     });
     await socketReady(socket, 'secureConnect', signal);
-    const refusal = this.refusalOf(socket);
+    // On the client's side, only the first call returns this certificate.
+    const certificate = socket.getPeerX509Certificate();
+    const refusal = this.files.admits(socket, certificate, notice)
+      ? this.refusalOf(certificate)
+      : DISTRUSTED.reason;
     if (refusal === undefined) return socket;
     socket.destroy();
     throw new Error(refusal);
   }
 
-  private refusalOf(socket: TLSSocket): string | undefined {
+  private refusalOf(certificate: X509Certificate | undefined): string | undefined {
     const { allowedNames } = this.config;
-    const certificate = socket.getPeerX509Certificate();
     if (certificate !== undefined && this.files.isRevoked(certificate)) return REVOKED.reason;
     if (allowedNames === undefined || (certificate !== undefined && isAllowed(certificate, allowedNames)))
       return undefined;

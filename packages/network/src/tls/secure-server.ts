@@ -12,6 +12,7 @@ import { CertificateFiles } from './certificate-files.ts';
 import { commonNameOf, isAllowed } from './certificate-names.ts';
 import {
   certificateFailure,
+  DISTRUSTED,
   type HandshakeFailure,
   handshakeFailure,
   isTlsStart,
@@ -29,7 +30,7 @@ import {
   RECORD_BYTES,
 } from './limits.ts';
 import { CertificateFailure } from './pem-file.ts';
-import type { TlsConfig } from './tls-config.ts';
+import type { TlsConfig, TrustNotice } from './tls-config.ts';
 
 /** type u8 · version u16 · length u16 */
 const RECORD_HEAD_BYTES = 5;
@@ -60,6 +61,12 @@ export interface SecureServer {
   abandonHandshakes(): void;
 }
 
+interface Handshake {
+  readonly raw: Socket;
+  readonly freePlace: () => void;
+  readonly notice: TrustNotice | undefined;
+}
+
 /** @throws CertificateFailure if its files are unusable at the start */
 export function createSecureServer(options: SecureServerOptions): SecureServer {
   const { config, onRefused } = options;
@@ -70,7 +77,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   const inTurn = pace(HELLOS_A_TURN, whileAccepting());
   const limitWrites = writeLimiter();
   /** Node does not tell which raw socket a TLS socket uses. Its events run in the async context of the raw socket. */
-  const below = new AsyncLocalStorage<{ readonly raw: Socket; readonly freePlace: () => void }>();
+  const below = new AsyncLocalStorage<Handshake>();
   const { server, renewContext } = renewableServer(options, files);
   // Node's own listener starts the handshake, after we have refreshed the certificate.
   const handshakes = server.listeners('connection');
@@ -82,6 +89,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
       socket.destroy();
       return;
     }
+    const { notice } = files;
     pending.add(socket);
     socket.once('close', () => pending.delete(socket));
     const divert = options.diversion?.();
@@ -93,7 +101,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
         inTurn(socket, () => {
           if (socket.destroyed) return;
           for (const begin of handshakes)
-            below.run({ raw: socket, freePlace }, () => begin.call(server, socket));
+            below.run({ raw: socket, freePlace, notice }, () => begin.call(server, socket));
         }),
       );
     });
@@ -123,6 +131,8 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   server.on('secureConnection', (socket) => {
     const refusal = config.requiresCertificate ? refusalOf(socket, config, files) : undefined;
     if (refusal !== undefined) refuse(socket, refusal);
+    else if (!files.admits(socket, socket.getPeerX509Certificate(), below.getStore()?.notice))
+      refuse(socket, DISTRUSTED);
     else if (!config.requiresCertificate || !config.checksAddress) handOver(socket);
     else
       void addressRefusalOf(socket, options.dns ?? SYSTEM_DNS).then((reason) => {

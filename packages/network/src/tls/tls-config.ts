@@ -20,6 +20,18 @@ export interface SelfSigning {
   readonly validityYears: number;
 }
 
+/**
+ * Tells the ports in all threads and processes that the key of a CA has leaked. Whenever the notice changes, they close the
+ * connections whose certificates are no longer trusted.
+ */
+export interface TrustNotice {
+  /** Any text. It lets a notice differ from the one before. */
+  readonly edition: string;
+  /** PEM. These CAs are trusted only for the `commonNames`. */
+  readonly leakedAuthorities: string;
+  readonly commonNames: readonly string[];
+}
+
 export interface TlsConfig {
   readonly own: CertificatePaths;
   /** The certificate for outgoing connections; undefined: the same. */
@@ -39,6 +51,8 @@ export interface TlsConfig {
   /** The common name of a client's certificate is its user. */
   readonly commonNameIsUser: boolean;
   readonly revocationFile?: string;
+  /** Has a TrustNotice as JSON, or does not exist. Needs an `authoritiesFile` whose CAs sign without intermediates. */
+  readonly noticeFile?: string;
   readonly allowedNames?: AllowedNames;
   readonly versionMin: TlsVersion;
   /** Undefined: the newest version. */
