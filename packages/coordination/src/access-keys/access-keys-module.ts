@@ -38,12 +38,17 @@ export const LOGIN_KEY_PREFIX = 'SYNL';
 const ACCESS_KEYS_TABLE = 55;
 /** About what a key takes in the store. */
 const KEY_BYTES = 256;
-const KEY = fieldsOf<AccessKey>({ id: LATIN1, user: TEXT, sealedSecret: LATIN1, createdMs: COUNT });
-const KEY_ROW = rowOf(1, KEY);
+export const ACCESS_KEY = fieldsOf<AccessKey>({
+  id: LATIN1,
+  user: TEXT,
+  sealedSecret: LATIN1,
+  createdMs: COUNT,
+});
+const KEY_ROW = rowOf(1, ACCESS_KEY);
 
 export const accessKeysModule: StateModule<AccessKeyCommand, AccessKeyResult, AccessKeys> = {
   ...commandTable<AccessKeyCommand>('accessKeys', {
-    addAccessKey: [238, { key: KEY }],
+    addAccessKey: [238, { key: ACCESS_KEY }],
     deleteAccessKey: [239, { id: LATIN1 }],
   }),
   tables: [{ number: ACCESS_KEYS_TABLE, inNewCluster: 'kept' }],

@@ -32,6 +32,8 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
   readonly rights: Rights;
   /** Called inside the command that deletes a user. For modules whose rows belong to users. */
   readonly atUserDeleted: ((name: string) => void)[] = [];
+  /** Called inside `signOutAll`. */
+  readonly atAllSignedOut: (() => void)[] = [];
   private readonly accounts: AccountStore;
   private readonly changed: (change: AuthChange) => void;
 
@@ -57,6 +59,10 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
 
   user(name: string): User | undefined {
     return this.accounts.user(name);
+  }
+
+  hasRootRole(user: string): boolean {
+    return this.user(user)?.roles.includes(ROOT) === true;
   }
 
   role(name: string): Role | undefined {
@@ -97,6 +103,10 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
         return this.enable();
       case 'disable':
         return this.disable();
+      case 'signOutAll':
+        this.changed({ kind: 'allSignedOut' });
+        for (const tell of this.atAllSignedOut) tell();
+        return this.raiseRevision();
       case 'signIn':
         return this.signIn(command, logIndex);
       case 'addUser':

@@ -67,6 +67,7 @@ export class SimpleTokens {
         for (const [text, { user }] of this.tokens) if (user === change.user) this.tokens.delete(text);
         return;
       case 'disabled':
+      case 'allSignedOut':
         this.forgetAll();
     }
   }

@@ -3,7 +3,13 @@
  * (docs/internals/spec/managed.md). The server encrypts private keys and hashes secrets before they enter the log.
  */
 import { latin1Encode, unreachable } from '@synod/consensus';
-import { COUNT, fieldsOf, LATIN1, listOf, oneOf } from '@synod/consensus/bytes/fields.ts';
+import { COUNT, FLAG, fieldsOf, LATIN1, listOf, oneOf, optional } from '@synod/consensus/bytes/fields.ts';
+import {
+  ACCESS_KEY,
+  type AccessKey,
+  type AccessKeys,
+  accessKeysModule,
+} from '../access-keys/access-keys-module.ts';
 import { authModule } from '../auth/auth-module.ts';
 import type { AuthState } from '../auth/auth-state.ts';
 import type { Backend } from '../backend/backend.ts';
@@ -30,6 +36,33 @@ export interface ClusterSetup {
   readonly settings: ClusterSettings;
   readonly clients: StoredAuthority;
   readonly members: StoredAuthority;
+  /** The last one. Only `rotateSecrets` changes it. */
+  readonly rotation?: SecretRotation;
+}
+
+export const ROTATION_VERSION = 9;
+
+/** In their order. The first two and `applications` say whose old secrets are being revoked. `grace` waits for the operator. */
+const ROTATION_STAGES = ['members', 'superusers', 'grace', 'applications', 'done'] as const;
+
+export interface SecretRotation {
+  /** A hash of the new line of `cluster.key`. The line itself never enters the log (MC10). */
+  readonly keyId: string;
+  readonly stage: (typeof ROTATION_STAGES)[number];
+  readonly hasGrace: boolean;
+  /** The ids of the members that were given the new key. */
+  readonly holders: readonly string[];
+  /** Those who had access keys when it began. */
+  readonly users: readonly string[];
+  /** The CAs for clients that it has replaced. */
+  readonly formerAuthorities: readonly string[];
+}
+
+/** Whether the old credentials of applications still count. */
+export function isInGrace(rotation: SecretRotation | undefined): boolean {
+  return (
+    rotation?.hasGrace === true && ROTATION_STAGES.indexOf(rotation.stage) <= ROTATION_STAGES.indexOf('grace')
+  );
 }
 
 export const TOKEN_ROLES = ['voter', 'agent', 'observer'] as const;
@@ -49,6 +82,15 @@ export interface StoredToken {
 
 export type SetupCommand = { readonly module: 'setup' } & (
   | { readonly kind: 'replaceSetup'; readonly setup: ClusterSetup }
+  /** As `replaceSetup`. A `rootKey` replaces the access keys of all users with the role root, and all tokens end. */
+  | {
+      readonly kind: 'rotateSecrets';
+      readonly setup: ClusterSetup;
+      readonly rotation: SecretRotation;
+      readonly rootKey: AccessKey | undefined;
+    }
+  /** A generation only rises. It outlasts its user, as the user's database role does. */
+  | { readonly kind: 'raisePasswordGeneration'; readonly user: string; readonly generation: number }
   | { readonly kind: 'addToken'; readonly token: StoredToken }
   /** Also deletes the users of its agents. */
   | { readonly kind: 'revokeToken'; readonly id: string }
@@ -65,6 +107,9 @@ export interface SetupResult {
 const SETUP_TABLE = 62;
 const TOKENS_TABLE = 63;
 const SETUP_KEY = latin1Encode('setup');
+const ROTATION_KEY = latin1Encode('rotation');
+/** Begins with the byte 1, unlike the other keys of the table. */
+const GENERATION_KEY = rowOf(1, TEXT);
 
 const PAIRS = listOf(fieldsOf<{ name: string; value: string }>({ name: TEXT, value: TEXT }));
 const AUTHORITY = fieldsOf<StoredAuthority>({
@@ -72,7 +117,7 @@ const AUTHORITY = fieldsOf<StoredAuthority>({
   sealedKey: TEXT,
   bridges: listOf(TEXT),
 });
-const SETUP = fieldsOf<ClusterSetup>({
+const SETUP = fieldsOf<Omit<ClusterSetup, 'rotation'>>({
   version: COUNT,
   settings: {
     write: (writer, settings) =>
@@ -93,6 +138,16 @@ const TOKEN = fieldsOf<StoredToken>({
   grants: listOf(TEXT),
   expiresMs: COUNT,
 });
+const ROTATION = fieldsOf<SecretRotation>({
+  keyId: LATIN1,
+  stage: oneOf(...ROTATION_STAGES),
+  hasGrace: FLAG,
+  holders: listOf(LATIN1),
+  users: listOf(TEXT),
+  formerAuthorities: listOf(TEXT),
+});
+const ROTATION_ROW = rowOf(1, ROTATION);
+const GENERATION_ROW = rowOf(1, COUNT);
 const SETUP_ROW = rowOf(1, SETUP);
 const TOKEN_ROW = rowOf(1, TOKEN);
 
@@ -102,22 +157,27 @@ export const setupModule: StateModule<SetupCommand, SetupResult, SetupState> = {
     addToken: [243, { token: TOKEN }],
     revokeToken: [244, { id: LATIN1 }],
     expireToken: [245, { id: LATIN1, expiresMs: COUNT }],
+    rotateSecrets: [252, { setup: SETUP, rotation: ROTATION, rootKey: optional(ACCESS_KEY) }],
+    raisePasswordGeneration: [253, { user: TEXT, generation: COUNT }],
   }),
   tables: [
     { number: SETUP_TABLE, inNewCluster: 'kept' },
     { number: TOKENS_TABLE, inNewCluster: 'kept' },
   ],
   since: 6,
+  newerCommands: { rotateSecrets: ROTATION_VERSION, raisePasswordGeneration: ROTATION_VERSION },
   // A full store must still take a higher quota, and a member with a larger disk.
   spaceOf: () => 0,
   changesKeys: () => false,
-  open: ({ backend, state }) => new SetupState(backend, state(authModule)),
+  open: ({ backend, state }) => new SetupState(backend, state(authModule), state(accessKeysModule)),
 };
 
 /** Undefined: the cluster is not managed. */
 export function setupIn(backend: Pick<Backend, 'get'>): ClusterSetup | undefined {
   const row = backend.get(SETUP_TABLE, SETUP_KEY);
-  return row && SETUP_ROW.decode(row);
+  const setup = row && SETUP_ROW.decode(row);
+  const rotation = backend.get(SETUP_TABLE, ROTATION_KEY);
+  return setup && rotation ? { ...setup, rotation: ROTATION_ROW.decode(rotation) } : setup;
 }
 
 /** The role that marks the users of a token's agents. */
@@ -128,11 +188,13 @@ export function roleOfToken(id: string): string {
 export class SetupState implements ModuleState<SetupCommand, SetupResult> {
   private readonly backend: Backend;
   private readonly auth: AuthState;
+  private readonly keys: AccessKeys;
   private stored: ClusterSetup | undefined;
 
-  constructor(backend: Backend, auth: AuthState) {
+  constructor(backend: Backend, auth: AuthState, keys: AccessKeys) {
     this.backend = backend;
     this.auth = auth;
+    this.keys = keys;
   }
 
   /** The same object until it changes. */
@@ -152,6 +214,11 @@ export class SetupState implements ModuleState<SetupCommand, SetupResult> {
     return this.auth.userNames().filter((name) => this.auth.user(name)!.roles.includes(roleOfToken(id)));
   }
 
+  passwordGeneration(user: string): number {
+    const row = this.backend.get(SETUP_TABLE, GENERATION_KEY.encode(user));
+    return row === undefined ? 0 : GENERATION_ROW.decode(row);
+  }
+
   load(): void {
     this.stored = setupIn(this.backend);
   }
@@ -168,9 +235,22 @@ export class SetupState implements ModuleState<SetupCommand, SetupResult> {
     const { auth, backend } = this;
     switch (command.kind) {
       case 'replaceSetup':
+      case 'rotateSecrets':
         if (command.setup.version !== (this.stored?.version ?? 0) + 1) return false;
         backend.put(SETUP_TABLE, SETUP_KEY, SETUP_ROW.encode(command.setup));
-        this.stored = command.setup;
+        if (command.kind === 'rotateSecrets') {
+          backend.put(SETUP_TABLE, ROTATION_KEY, ROTATION_ROW.encode(command.rotation));
+          if (command.rootKey !== undefined) this.replaceRootKeys(entry, command.rootKey);
+        }
+        this.load();
+        return true;
+      case 'raisePasswordGeneration':
+        if (command.generation < this.passwordGeneration(command.user)) return false;
+        backend.put(
+          SETUP_TABLE,
+          GENERATION_KEY.encode(command.user),
+          GENERATION_ROW.encode(command.generation),
+        );
         return true;
       case 'addToken': {
         const { id, role } = command.token;
@@ -195,6 +275,14 @@ export class SetupState implements ModuleState<SetupCommand, SetupResult> {
       default:
         return unreachable(command);
     }
+  }
+
+  private replaceRootKeys(entry: EntryInProgress, key: AccessKey): void {
+    const { auth, keys } = this;
+    for (const { id, user } of [...keys.byId.values()])
+      if (auth.hasRootRole(user)) keys.apply(entry, { module: 'accessKeys', kind: 'deleteAccessKey', id });
+    keys.apply(entry, { module: 'accessKeys', kind: 'addAccessKey', key });
+    auth.apply(entry, { module: 'auth', kind: 'signOutAll' });
   }
 
   private keep(token: StoredToken): void {

@@ -36,5 +36,5 @@ export type AuthChange =
   | { readonly kind: 'signedIn'; readonly user: string; readonly token: string }
   /** The user was deleted or has a new password, so the user's tokens are invalid. */
   | { readonly kind: 'signedOut'; readonly user: string }
-  /** Auth was disabled, so all tokens are invalid. */
-  | { readonly kind: 'disabled' };
+  /** All tokens are invalid. */
+  | { readonly kind: 'disabled' | 'allSignedOut' };

@@ -155,6 +155,11 @@ const CLIENT_COMMANDS = {
     'authority rotate': ['authorityRotate', 'let a new CA sign all certificates'],
     'authority retire': ['authorityRetire', 'stop trusting the old CAs'],
   }),
+  ...commandsOf(() => import('./managed/secret-commands.ts'), {
+    'secrets rotate': ['secretsRotate', 'replace all secrets, after a disk was in other hands'],
+    'secrets status': ['secretsStatus', 'list who still needs new credentials'],
+    'secrets finish': ['secretsFinish', 'revoke the old credentials of applications'],
+  }),
   ...commandsOf(() => import('./client/commands/import-etcd.ts'), {
     'import-etcd': ['importEtcd', 'copy the keys of a running etcd with their revisions, and verify them'],
   }),

@@ -30,6 +30,7 @@ const TASKS: Readonly<Record<string, Rows>> = {
   'Control access': [
     ['user, role, access-key', 'manage users, their permissions and credentials files'],
     ['auth, authority', 'turn authentication on, rotate the CA'],
+    ['secrets', 'replace all secrets after a leak'],
     ['namespace', 'give a team its own server and users'],
   ],
   Operate: [

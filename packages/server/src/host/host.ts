@@ -18,6 +18,7 @@ import type { HttpRoutes } from './http/http-routes.ts';
 import type { Listeners } from './listeners.ts';
 import type { Loads } from './loads.ts';
 import type { MemberConfig } from './member-config.ts';
+import type { OldSecret, Revocation } from './old-secrets.ts';
 import type { OwnCalls } from './own-calls.ts';
 import type { Follow } from './service-calls.ts';
 import type { SharedRate } from './shared-rate.ts';
@@ -91,6 +92,8 @@ export interface Protocol {
   acceptLocal?(socket: Duplex): void;
   /** Called when `host.serving` resolves. */
   serve?(): void;
+  /** The answer to `secretsQuestion`. A namespace calls it directly, at any time while it serves. */
+  oldSecrets?(revocation: Revocation): Promise<OldSecret[]>;
   /** The member is about to stop, and still leads what it led. It waits for this, so keep it short. */
   handOver?(): Promise<void>;
   /** Its ports are shut. Takes no new requests, and resolves when the open ones have ended, which some never do. */

@@ -72,7 +72,7 @@ export class MemberCalls implements MemberQuestions {
 
   private async answer(name: string, input: unknown): Promise<Reply> {
     const answer = this.answers.get(name);
-    if (answer === undefined) return { error: `the member does not answer ${name}` };
+    if (answer === undefined) return { error: unservedText(name) };
     try {
       return { output: await answer(input as never) };
     } catch (error) {
@@ -80,6 +80,15 @@ export class MemberCalls implements MemberQuestions {
       return { error: (error as Error).message };
     }
   }
+}
+
+/** Whether the member runs nothing that answers this question. */
+export function isUnserved({ message }: Error, { name }: { readonly name: string }): boolean {
+  return message === unservedText(name);
+}
+
+function unservedText(name: string): string {
+  return `the member does not answer ${name}`;
 }
 
 async function readLine(stream: Socket): Promise<unknown> {

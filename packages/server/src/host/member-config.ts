@@ -40,6 +40,9 @@ export interface BackupPlan {
   readonly passphrases: readonly string[];
 }
 
+/** A rotation adds a line to a managed member's `file`. Each thread reads that itself, with `currentPassphrases`. */
+export type Passphrases = readonly string[] | { readonly file: string; known: readonly string[] };
+
 export interface MemberConfig {
   readonly name: string;
   /** The name of its site. */
@@ -77,7 +80,7 @@ export interface MemberConfig {
   /** The text of the flags that all members should agree on, for `synod health`. */
   readonly sharedFlags?: Readonly<Record<string, string>>;
   /** Secret. The first one encrypts new access keys. Empty: this member can neither make nor check any. */
-  readonly accessKeyPassphrases: readonly string[];
+  readonly accessKeyPassphrases: Passphrases;
   readonly backups: BackupSettings;
   /** Undefined: do not serve the dashboard. */
   readonly dashboard?: DashboardSettings;

@@ -32,9 +32,10 @@ export class SynodProcess {
     test: TestContext,
     args: readonly string[],
     environment: Readonly<Record<string, string>> = {},
+    mainFile = MAIN_FILE,
   ) {
     const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('ETCD_'));
-    const child = spawn(process.execPath, [MAIN_FILE, ...args], {
+    const child = spawn(process.execPath, [mainFile, ...args], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...Object.fromEntries(inherited), ...environment },
     });

@@ -24,6 +24,8 @@ export class ManagedMachine {
   readonly root = mkdtempSync(join(tmpdir(), 'synod-managed-'));
   readonly directory = join(this.root, 'data');
   process!: SynodProcess;
+  /** For the next start. Undefined: that of this release. */
+  mainFile: string | undefined;
   private readonly test: TestContext;
 
   static async create(test: TestContext, name: string): Promise<ManagedMachine> {
@@ -52,7 +54,7 @@ export class ManagedMachine {
       `--name=${this.name}`,
       `--data-dir=${this.directory}`,
     ];
-    this.process = new SynodProcess(this.test, [command, ...place, ...words]);
+    this.process = new SynodProcess(this.test, [command, ...place, ...words], {}, this.mainFile);
     return this.process;
   }
 

@@ -124,6 +124,7 @@ const auth = {
   signIn: (d) => ({ ...account(d), authRevision: d.authRevision, token: d.name() }),
   grantPermission: (d) => ({ ...account(d), permission: permission(d) }),
   revokePermission: account,
+  signOutAll: account,
   replacePermissions: (d) => ({ ...account(d), permissions: d.some(() => permission(d)) }),
   replaceRoles: (d) => ({ ...account(d), roles: d.some(() => account(d).role) }),
 };
@@ -379,6 +380,19 @@ const setup = {
       expiresMs: d.nowMs,
     },
   }),
+  rotateSecrets: (d) => ({
+    ...setup.replaceSetup(d),
+    rotation: {
+      keyId: d.name(),
+      stage: d.of('members', 'grace', 'done'),
+      hasGrace: d.chance(0.5),
+      holders: [d.id()],
+      users: [d.name()],
+      formerAuthorities: [d.name()],
+    },
+    rootKey: d.maybe(accessKeys.addAccessKey(d).key),
+  }),
+  raisePasswordGeneration: (d) => ({ user: account(d).user, generation: d.below(4) }),
   revokeToken: (d) => ({ id: d.name() }),
   expireToken: (d) => ({ id: d.name(), expiresMs: d.nowMs }),
 };

@@ -41,6 +41,8 @@ export const consul: Capability<ConsulSettings> = {
   managed: {
     // Agents need it.
     isOnByDefault: true,
+    objectToGrace: ({ http }) =>
+      http?.allowsScriptChecks ? 'consul-script-checks lets applications run programs on it' : undefined,
     variables: ({ addresses, authorityFile, user, secret, isViaAgent }) => ({
       CONSUL_HTTP_ADDR: isViaAgent ? 'http://127.0.0.1:8500' : `https://${addresses('consul')[0]}`,
       CONSUL_HTTP_TOKEN: `${user}:${secret}`,

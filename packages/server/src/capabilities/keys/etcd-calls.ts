@@ -20,6 +20,8 @@ import { WatchProgress, watchHandlers } from './services/watch.ts';
 
 export interface EtcdCalls {
   readonly methods: RpcTable;
+  /** Makes the clients open their watches and other lasting streams again. */
+  interruptStreams(): void;
   /** Stops timers and listeners. The gRPC layer ends the open calls. */
   stop(): void;
 }
@@ -55,6 +57,7 @@ export function etcdCalls(
       context,
       tokens,
     ),
+    interruptStreams: () => leaders.interruptAll(),
     stop() {
       leaders.stop();
       progress.stop();

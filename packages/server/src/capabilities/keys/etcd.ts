@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { SERVICE_CALLS } from '@synod/client/service-records.ts';
+import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { StatusCode } from '@synod/network/grpc/status.ts';
 import { readPeerUrls } from '../../base/flags/urls.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
@@ -142,6 +143,10 @@ export class Etcd implements RunningCapability {
 
   serve(): void {
     this.startGate.open();
+    // A watch outlasts its token.
+    this.host.follow(authModule, ({ atAllSignedOut }) =>
+      atAllSignedOut.push(() => queueMicrotask(this.calls.interruptStreams)),
+    );
   }
 
   async shutDown(): Promise<void> {

@@ -35,6 +35,7 @@ export const postgres: Capability<PostgresSettings> = {
   },
   managed: {
     isPermanent: true,
+    hasOwnSecrets: true,
     flags: (secretFile) => ({ 'postgres-password-file': secretFile }),
     equip: async (settings) => (await import('./commands/install.ts')).equip(settings),
     variables: driverVariables,

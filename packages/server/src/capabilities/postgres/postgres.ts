@@ -13,6 +13,7 @@ import type { BackupShare, BackupUnderWay } from '../../host/contract/backup.ts'
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import { degraded, failure, type HealthFinding, membersOf } from '../../host/health.ts';
 import type { BasicHost } from '../../host/host.ts';
+import { secretsQuestion } from '../../host/old-secrets.ts';
 import { ArchiveBackup, REPLAYS_DIRECTORY } from './backup/archive-backup.ts';
 import type { WalArchive } from './log/archive.ts';
 import { openArchive, openArchiveGroup } from './log/archive-group.ts';
@@ -23,6 +24,7 @@ import { ProxiedSession } from './proxy/client-session.ts';
 import { loginPace } from './proxy/login-pace.ts';
 import { OperatorDesk } from './proxy/operator.ts';
 import { OPERATOR_PARAMETER, type PostgresStatus } from './proxy/operator-requests.ts';
+import { PasswordRotation } from './proxy/password-rotation.ts';
 import { hangUp, PrimaryRouter } from './proxy/router.ts';
 import { VacuumHolds } from './replication/vacuum-holds.ts';
 import { PostgresPeers, STREAM_NAME } from './roles/peers.ts';
@@ -42,6 +44,7 @@ export class Postgres implements RunningCapability {
   private settings: PostgresSettings;
   private readonly listeners: readonly [toPrimary: SqlPorts, toOwnCopy: SqlPorts];
   private readonly peers: PostgresPeers;
+  private readonly passwords: PasswordRotation;
   private readonly changes = new Changes();
   private readonly logListeners = new Set<() => void>();
   private readonly stopping = new AbortController();
@@ -62,6 +65,7 @@ export class Postgres implements RunningCapability {
     this.host = host;
     this.settings = settings;
     this.peers = new PostgresPeers(host.streams);
+    this.passwords = new PasswordRotation(host);
     const portsFor = (urls: readonly string[], isForReads: boolean): SqlPorts =>
       new SqlPorts({
         host,
@@ -70,6 +74,9 @@ export class Postgres implements RunningCapability {
       });
     this.listeners = [portsFor(settings.listenUrls, false), portsFor(settings.listenReadUrls, true)];
     host.members.serve(remainsQuestion(GROUP_NAME), (member) => this.remainsAt(member));
+    host.members.serve(secretsQuestion('postgres'), (revocation) =>
+      this.passwords.oldSecrets(this.running?.router.supervisor, this.sessions, revocation),
+    );
     for (const role of ['primary', 'standby'])
       host.routes.addText({
         path: `/postgres/${role}`,
@@ -116,6 +123,7 @@ export class Postgres implements RunningCapability {
       () => this.running?.router.supervisor,
       () => this.sessions.size,
     );
+    this.passwords.follow();
     void this.keepGroupOpen();
   }
 
@@ -296,7 +304,11 @@ export class Postgres implements RunningCapability {
     const upstream = await (isForReads
       ? router.toOwnCopy(stream, startup)
       : router.toPrimary(stream, startup));
-    const session = new ProxiedSession(client.release(), startup, router, upstream, pace);
+    const { passwords } = this;
+    const tracker = passwords.isInGrace
+      ? await passwords.logIn(client, upstream.stream, startup, pace)
+      : undefined;
+    const session = new ProxiedSession(client.release(), startup, router, upstream, pace, tracker);
     if (stream.destroyed) return;
     this.sessions.add(session);
     stream.once('close', () => this.sessions.delete(session));

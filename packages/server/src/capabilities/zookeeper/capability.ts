@@ -31,6 +31,7 @@ export const zookeeper: Capability<ZooKeeperSettings> = {
     ],
   },
   managed: {
+    hasOwnSecrets: true,
     flags: () => ({ 'zookeeper-require-auth': 'true' }),
     variables: ({ addresses }) => ({ ZOOKEEPER_HOSTS: addresses('zookeeper').join() }),
   },

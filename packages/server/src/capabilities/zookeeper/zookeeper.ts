@@ -11,6 +11,7 @@ import type { RefusalLog } from '../../base/log/refusal-log.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import type { Host } from '../../host/host.ts';
 import { HttpRoutes } from '../../host/http/http-routes.ts';
+import { type OldSecret, type Revocation, secretsQuestion } from '../../host/old-secrets.ts';
 import { ClientConnection, type ClientConnectionHost } from './connection/client-connection.ts';
 import { adminRoutes } from './operators/admin-server.ts';
 import { answerWord } from './operators/four-letter-words.ts';
@@ -85,6 +86,8 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
     };
     addServerMetrics(host.metrics, this.facts, answerTimes);
     host.service.addLeaderListener(this);
+    if (host.namespace === undefined)
+      host.members.serve(secretsQuestion('zookeeper'), (revocation) => this.oldSecrets(revocation));
   }
 
   async listen(): Promise<void> {
@@ -110,6 +113,11 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
       tree.listen((change) => this.changed(change));
       this.isServing = true;
     });
+  }
+
+  async oldSecrets(revocation: Revocation): Promise<OldSecret[]> {
+    const { oldSessions } = await import('./sessions/old-sessions.ts');
+    return oldSessions(this.host, { ...revocation, keyId: this.connectionHost.users.keyId });
   }
 
   /** Clients that may only read look for a member with a leader, which this one is again. */

@@ -105,7 +105,7 @@ export const userCredentials = clientCommand({
       'connect through "agent", or through a load balancer whose host is in the setting certificate-hosts',
     ),
     'password-generation': numberFlag(
-      'after a leak: 1, 2 and so on each give the user another database password',
+      'after a leak: 1, 2 and so on each give the user another database password, also in later files',
     ),
     certificate: durationFlag(
       'also write NAME.pem, with a client certificate that lasts this long, and its key',
@@ -175,7 +175,7 @@ function checkPlainValues(...values: string[]): void {
     );
 }
 
-function checkNewFile(path: string): void {
+export function checkNewFile(path: string): void {
   if (!isDirectory(dirname(path)) || !mayWriteIn(dirname(path)))
     throw badArguments(
       `${dirname(path)} is not a directory that this user may write to: give another --file`,

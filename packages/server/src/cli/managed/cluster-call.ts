@@ -14,9 +14,9 @@ import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 type Actions = ReturnType<typeof clusterActions>;
 type Context = OwnContext & Pick<CommandContext, 'terminal'>;
 
-const POLL_MS = 300;
+export const POLL_MS = 300;
 /** How long to wait for the next member. */
-const STANDSTILL_MS_MAX = 90_000;
+export const STANDSTILL_MS_MAX = 90_000;
 
 export async function callCluster<Action extends keyof Actions>(
   context: OwnContext,

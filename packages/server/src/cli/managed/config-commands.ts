@@ -104,7 +104,7 @@ export const authorityRetire = clientCommand({
       context,
       'retireAuthority',
       {},
-      'The members trust only the newest authority. Take a backup: an older one would bring the old authority back',
+      'The members trust only the newest authority. Take a backup: an older one would bring the old authority back.\nThis has not changed cluster.key, admin.env or any access key. If a disk was in other hands, run `synod secrets rotate`',
     );
   },
 });

@@ -1,6 +1,6 @@
 /** Makes the data directory of a managed member: by founding, restoring or joining a cluster. Every check comes before the first write. */
 
-import { randomBytes, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
 import { mayWriteIn } from '@synod/network/files/durable-files.ts';
@@ -25,6 +25,7 @@ import { MemberHome } from '../../member/managed/member-home.ts';
 import { observerHome, refuseNewerCluster } from '../../member/managed/observer-home.ts';
 import { tryAddresses } from '../../member/take-places.ts';
 import { takeDirectories } from '../../member/taken-directories.ts';
+import { newPassphrase } from '../../services/access-keys/secret-seal.ts';
 import { newTokenAdvice, parseJoinToken } from '../../services/joining/join-token.ts';
 import { callWithToken } from '../../services/joining/token-call.ts';
 import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
@@ -154,8 +155,4 @@ function created(home: MemberHome): MemberHome {
   } finally {
     lock.release();
   }
-}
-
-function newPassphrase(): string {
-  return randomBytes(32).toString('hex');
 }

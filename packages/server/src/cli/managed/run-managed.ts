@@ -23,7 +23,7 @@ import { renewObserverHome } from '../../member/managed/observer-home.ts';
 import { createToken } from '../../member/managed/token-calls.ts';
 import { StartFailure } from '../../member/start-failure.ts';
 import { BackupProblem } from '../../services/backup/backup-problem.ts';
-import { JoinRefusal, parseJoinToken } from '../../services/joining/join-token.ts';
+import { JoinRefusal, parseJoinToken, pinOf } from '../../services/joining/join-token.ts';
 import { callWithToken } from '../../services/joining/token-call.ts';
 import { EXIT_FAILED, EXIT_USAGE } from '../../terminal/process/exit-codes.ts';
 import { shellWord } from '../../terminal/process/help-layout.ts';
@@ -63,8 +63,8 @@ export async function runManaged(command: ManagedCommand, givenArguments: readon
       .map(([name, { text }]) => `--${name}=${text}`);
     noteStart(home.directory, { command: 'join', flags }, log.warn);
     const hint = config.observe
-      ? `not ready yet. Unless it copies data, check that a majority runs at ${config.observe.urls}. If the members have moved or an authority was retired while this observer was away, run \`synod join\` with a new token`
-      : `not ready yet. Unless it copies data, check that a majority runs, that it reaches this member at ${config.advertisePeerUrls}, and that no copy of this data directory runs elsewhere. If all addresses have changed, run \`synod join\` with a new token, --address and --update-peer-urls`;
+      ? `not ready yet. Unless it copies data, check that a majority runs at ${config.observe.urls}. If the members have moved or the CA or the secrets were rotated while this observer was away, run \`synod join\` with a new token`
+      : `not ready yet. Unless it copies data, check that a majority runs, that it reaches this member at ${config.advertisePeerUrls}, and that no copy of this data directory runs elsewhere. If the secrets were rotated while it was down, run \`synod join\` with a new token. If all addresses have changed, run \`synod join\` with a new token, --address and --update-peer-urls`;
     const slow = setTimeout(() => log.warn(hint), SLOW_JOIN_MS).unref();
     void member.ready.then(async () => {
       clearTimeout(slow);
@@ -87,6 +87,7 @@ async function prepare(
   if (existing !== undefined) checkLaterStart(existing, line, warn);
   if (existing?.record.observes && line.token !== undefined)
     await renewObserverHome(existing, parseJoinToken(line.token, 'observer'), warn);
+  else if (existing !== undefined && line.token !== undefined) await renewSecrets(existing, line.token, warn);
   const home = existing ?? (await (command === 'init' ? foundCluster : joinCluster)(line));
   const { settings } = home.record.setup;
   if (existing !== undefined && line.flags.has('update-peer-urls')) await move(home, line, warn);
@@ -113,6 +114,21 @@ async function move(home: MemberHome, line: ManagedLine, warn: (message: string)
     ...home.record,
     firstStart: { ...home.record.firstStart, 'initial-cluster': members.join() },
   };
+}
+
+/** A new token lets a member back in that was down during a rotation of secrets. An old token does no harm. */
+async function renewSecrets(home: MemberHome, text: string, warn: (message: string) => void): Promise<void> {
+  const token = parseJoinToken(text, 'voter');
+  const { clients, rotation, settings } = home.record.setup;
+  if ([...clients.trusted, ...(rotation?.formerAuthorities ?? [])].map(pinOf).includes(token.pin)) return;
+  try {
+    const { setup, passphrases } = (await callWithToken(token, JOIN_CALLS, 'renew', {})).output;
+    home.keepPassphrases(passphrases);
+    home.record = { ...home.record, setup: { ...setup, settings } };
+  } catch (error) {
+    if (!(error instanceof JoinRefusal)) throw error;
+    warn(`starts without the token: ${error.message}`);
+  }
 }
 
 /** A token tells a member where the others have moved. An old token does no harm. */

@@ -9,6 +9,10 @@ export interface ManagedSupport<Settings> {
   flags?(secretFile: string): Record<string, string>;
   /** Installs what this machine lacks, or rejects with a message for the operator. */
   equip?(settings: Settings): Promise<void>;
+  /** It has accounts or sessions of its own, and answers `secretsQuestion`. */
+  readonly hasOwnSecrets?: true;
+  /** Why an application's old credentials could reveal the new secrets of a member with these settings, if they could. */
+  objectToGrace?(settings: Settings): string | undefined;
   /** What its clients read from their environment. */
   variables(credentials: ClientCredentials): Record<string, string>;
   /** Lines at the end of a credentials file, which only a shell runs. The variables then have the CA file's real path. */

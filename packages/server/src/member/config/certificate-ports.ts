@@ -70,3 +70,6 @@ function warnOfLockedPorts({ capabilities, flagValue, warn }: PortSources): void
       `every encrypted port requires a client certificate, which locks out most clients of ${locked.join(', ')}: name the ports that should require one, as in --client-cert-ports=${usual.join()}`,
     );
 }
+
+/** The port that the command `synod` calls. */
+export const CLIENT_PORT = 'etcd';

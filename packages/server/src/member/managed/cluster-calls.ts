@@ -1,6 +1,7 @@
 /** Root's calls in a managed cluster: settings, authorities, tokens and credentials. */
 
 import { setTimeout as delay } from 'node:timers/promises';
+import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import { AUTOPILOT_VERSION } from '@synod/coordination/autopilot/autopilot-module.ts';
 import { trySettings } from '@synod/coordination/control/managed/rolling-settings.ts';
 import { standingsOf } from '@synod/coordination/control/managed/standings.ts';
@@ -8,6 +9,7 @@ import type { ControlPorts } from '@synod/coordination/control/ports.ts';
 import {
   type ClusterSettings,
   type ClusterSetup,
+  ROTATION_VERSION,
   type StoredAuthority,
   setupModule,
   TOKEN_ROLES,
@@ -24,14 +26,15 @@ import { addAccessKey } from '../../services/access-keys/access-key-calls.ts';
 import { observersText } from '../../services/health/observer-findings.ts';
 import { listObservers } from '../../services/health/observer-list.ts';
 import { pinOf } from '../../services/joining/join-token.ts';
-import { expiryOf, issue, newAuthority } from './authority.ts';
+import { canOpen, expiryOf, issue, newAuthority } from './authority.ts';
 import { AUTOPILOT_SETTINGS, checkSetting, switched } from './cluster-settings.ts';
 import { clientUrlsOf, credentialsText } from './credentials.ts';
 import { AUTHORITY_LIFETIME_MS, BRIDGES_MAX, OBSERVER_REPORT_MS } from './limits.ts';
 import type { MemberHome } from './member-home.ts';
+import { rotationAt } from './member-secrets.ts';
 import { changeSetup, createToken, listTokens, revokeToken } from './token-calls.ts';
 
-interface ClusterParts {
+export interface ClusterParts {
   readonly capabilities: readonly Capability[];
   readonly host: Host;
   readonly ports: ControlPorts;
@@ -132,6 +135,7 @@ async function changeSettings(call: ClusterCall, settings: ClusterSettings): Pro
 function rotateAuthority(call: ClusterCall): Promise<{ version: number }> {
   const { clients, members } = call.setup;
   const { passphrases } = call.home;
+  refuseDuringRotation(call.home, call.setup);
   if (members.trusted.length > BRIDGES_MAX)
     refuse('too many old authorities are trusted: run `synod authority retire` first');
   return replaceSetup(call, {
@@ -143,6 +147,7 @@ function rotateAuthority(call: ClusterCall): Promise<{ version: number }> {
 /** A member with a certificate of a retired authority could never connect again (MC4). */
 async function retireAuthority(call: ClusterCall): Promise<{ version: number }> {
   const { clients, members } = call.setup;
+  refuseDuringRotation(call.home, call.setup);
   const late = (await standingsOf(call.ports)).find(
     ({ standing }) => standing?.pin !== pinOf(clients.trusted[0]!),
   );
@@ -170,20 +175,45 @@ async function replaceSetup(
   change: Partial<ClusterSetup>,
 ): Promise<{ version: number }> {
   const version = setup.version + 1;
-  if (
-    await changeSetup(
-      host,
-      { module: 'setup', kind: 'replaceSetup', setup: { ...setup, ...change, version } },
-      caller,
-    )
-  )
-    return { version };
+  await commitSetup(
+    host,
+    { module: 'setup', kind: 'replaceSetup', setup: { ...setup, ...change, version } },
+    caller,
+  );
+  return { version };
+}
+
+export async function commitSetup(...change: Parameters<typeof changeSetup>): Promise<void> {
+  if (await changeSetup(...change)) return;
   throw new OwnCallError(STATUS.aborted, 'somebody else changed the cluster at the same time: try again');
+}
+
+export function refuseDuringRotation(home: MemberHome, setup: ClusterSetup): void {
+  if ((rotationAt(home, setup)?.stage ?? 'done') !== 'done')
+    refuse('a rotation of secrets is unfinished: see `synod secrets status`');
+}
+
+/** A generation that is given becomes the user's, so that later files do not get a leaked password. 0: none is given. */
+async function generationOf(
+  { host, ports, caller }: ClusterCall,
+  user: string,
+  generation: number,
+): Promise<number> {
+  const { machine } = ports.cluster;
+  const stored = machine.state(setupModule).passwordGeneration(user);
+  if (generation === 0) return stored;
+  if (!Number.isSafeInteger(generation) || generation < stored)
+    refuse(
+      `this user's password has the generation ${stored}. Leave --password-generation out, or give a higher whole number`,
+    );
+  if (host.clusterVersion() >= ROTATION_VERSION && machine.state(authModule).user(user) !== undefined)
+    await commitSetup(host, { module: 'setup', kind: 'raisePasswordGeneration', user, generation }, caller);
+  return generation;
 }
 
 async function createCredentials(
   call: ClusterCall,
-  { user, path: authorityFile, certificateMs, format, via, generation }: CredentialsWanted,
+  { user, path: authorityFile, certificateMs, format, via, generation: given }: CredentialsWanted,
 ): Promise<{ keyId: string; text: string; authorities?: string; certificate: string | undefined }> {
   const {
     host: { service },
@@ -191,6 +221,9 @@ async function createCredentials(
     setup,
   } = call;
   const lifetimeMs = Math.min(Number(certificateMs), AUTHORITY_LIFETIME_MS);
+  if (!canOpen(setup.clients, home.passphrases))
+    refuse('this member does not have the new cluster.key yet: try again');
+  const generation = await generationOf(call, user, Number(given ?? 0));
   const { id: keyId, secret } = await addAccessKey(
     service,
     home.passphrases,
@@ -203,7 +236,7 @@ async function createCredentials(
     text: credentialsText({
       capabilities: call.capabilities,
       format: format === 'plain' ? 'plain' : 'shell',
-      generation: Number(generation ?? 0),
+      generation,
       via: typeof via === 'string' ? via : undefined,
       user,
       keyId,

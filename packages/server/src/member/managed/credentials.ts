@@ -5,9 +5,10 @@ import type { ClusterSetup } from '@synod/coordination/setup/setup-module.ts';
 import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import type { ClientCredentials } from '../../host/contract/managed.ts';
+import { lastingPassphrase, lastingSecret } from '../../services/access-keys/lasting-secret.ts';
 import { shellWord } from '../../terminal/process/help-layout.ts';
 import { capabilitiesIn } from './cluster-settings.ts';
-import { hostAndPort, lastingSecret } from './managed-config.ts';
+import { hostAndPort } from './managed-config.ts';
 
 const AGENT_CLIENT_PORT = 2379;
 
@@ -61,7 +62,7 @@ ${capabilities.map(({ managed }) => managed?.shellLines ?? '').join('')}`;
 }
 
 function variablesOf(order: CredentialsOrder, capabilities: readonly Capability[]): Record<string, string> {
-  const { user, secret, authorityFile, clientUrls, via, generation } = order;
+  const { user, secret, authorityFile, clientUrls, via, generation = 0 } = order;
   const isViaAgent = via === 'agent';
   const addressesAt = (offset: number, agentPort?: number): string[] => {
     if (isViaAgent && agentPort !== undefined) return [`127.0.0.1:${agentPort}`];
@@ -69,6 +70,7 @@ function variablesOf(order: CredentialsOrder, capabilities: readonly Capability[
     return clientUrls.map((url) => hostAndPort(hostOf(url), portOf(url) + offset));
   };
   const clientAddresses = addressesAt(0, AGENT_CLIENT_PORT);
+  const passphrase = lastingPassphrase(order.passphrases, order.setup);
   const ofCapabilities = capabilities.map(({ name, managed, dev }) =>
     managed?.variables({
       ...order,
@@ -78,7 +80,7 @@ function variablesOf(order: CredentialsOrder, capabilities: readonly Capability[
         return port === undefined ? clientAddresses : addressesAt(port.offset, agentPort);
       },
       settings: order.setup.settings,
-      lastingSecret: lastingSecret(order.passphrases, generation ? `${name} ${generation}` : name, user),
+      lastingSecret: lastingSecret(passphrase, { capability: name, user, generation }),
     }),
   );
   const own = {

@@ -3,6 +3,7 @@ import { ownService } from '@synod/client/own-calls.ts';
 import { STANDING_MS, TRIAL_MS } from '@synod/coordination/control/managed/standings.ts';
 import type { clusterActions } from './cluster-calls.ts';
 import type { joinActions } from './join-calls.ts';
+import type { secretActions } from './secret-calls.ts';
 
 const READ = { access: 'root', quorumRound: 'always', audit: 'none', waitMs: STANDING_MS } as const;
 const CHANGE = { ...READ, audit: [], waitMs: TRIAL_MS } as const;
@@ -34,9 +35,20 @@ export const CLUSTER_CALLS = ownService<ReturnType<typeof clusterActions>>({
   },
 });
 
+export const SECRET_CALLS = ownService<ReturnType<typeof secretActions>>({
+  name: 'secrets',
+  actions: {
+    rotate: { ...CHANGE, needs: { rootSecret: 'text' }, audit: ['hasGrace'], isRepeatable: false },
+    finish: CHANGE,
+    stage: READ,
+    list: { ...READ, waitMs: TRIAL_MS },
+    rootCredentials: { ...CHANGE, needs: { path: 'text', secret: 'text' } },
+  },
+});
+
 const JOINING = { access: 'token', audit: ['name', 'peerUrls', 'tokenId'] } as const;
 
 export const JOIN_CALLS = ownService<ReturnType<typeof joinActions>>({
   name: 'join',
-  actions: { show: JOINING, enter: JOINING, observe: JOINING },
+  actions: { show: JOINING, enter: JOINING, observe: JOINING, renew: JOINING },
 });

@@ -13,6 +13,7 @@ import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { answered, type OwnCall, OwnCallError, textIn } from '../../host/own-calls.ts';
 import { read } from '../../host/service-calls.ts';
+import { currentPassphrases } from '../../services/access-keys/secret-seal.ts';
 import { forgetIfAbsent, isAbsent } from '../../services/health/observer-list.ts';
 import { admitByToken } from '../../services/joining/token-check.ts';
 
@@ -40,6 +41,11 @@ export function joinActions(host: Host, control: MemberControl) {
     show: (_: object, call: OwnCall) => admitByToken(host, call, 'voter').then(() => offerOf(host)),
     enter: (_: Record<'name' | 'peerUrls', string>, call: OwnCall) => welcomeMember(host, control, call),
     observe: (_: { readonly name: string }, call: OwnCall) => welcomeObserver(host, call),
+    /** For a member that was down during a rotation of secrets. */
+    async renew(_: object, call: OwnCall) {
+      await admitByToken(host, call, 'voter');
+      return { ...(await offerOf(host)), passphrases: currentPassphrases(host.config.accessKeyPassphrases) };
+    },
   };
 }
 
@@ -54,7 +60,11 @@ async function welcomeMember(host: Host, control: MemberControl, call: OwnCall):
   const members = (await membersOf(host.service))
     .flatMap((member) => member.peerUrls.map((url) => `${member.id === id ? name : member.id}=${url}`))
     .join();
-  return { ...(await offerOf(host)), passphrases: host.config.accessKeyPassphrases, members };
+  return {
+    ...(await offerOf(host)),
+    passphrases: currentPassphrases(host.config.accessKeyPassphrases),
+    members,
+  };
 }
 
 /** The observer enrols itself later. Without a name, the call only renews what it knows of the cluster. */
@@ -73,7 +83,7 @@ async function welcomeObserver(host: Host, call: OwnCall): Promise<ObserverWelco
     );
   return {
     ...(await offerOf(host)),
-    passphrases: host.config.accessKeyPassphrases,
+    passphrases: currentPassphrases(host.config.accessKeyPassphrases),
     peerUrls: members.flatMap(({ peerUrls }) => peerUrls),
   };
 }

@@ -1,6 +1,5 @@
 /** The configuration of a managed member: what follows from its place, then the cluster's settings, then its own flags. */
 
-import { createHmac } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
@@ -11,6 +10,7 @@ import { booleanOf } from '../../base/flags/flag-values.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { type HealthFinding, warning } from '../../host/health.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
+import { lastingPassphrase, lastingSecret } from '../../services/access-keys/lasting-secret.ts';
 import { clientHabits } from '../config/certificate-ports.ts';
 import type { ConfigSources } from '../config/config-sources.ts';
 import { type FlagName, flagNamed, flagsWith } from '../config/flags.ts';
@@ -63,10 +63,11 @@ export function managedConfig(
       'initial-advertise-peer-urls': peerUrlOf(home.record),
     });
   if (!isWitness && !embed) add(clientFlags(home, capabilitiesIn(capabilities, settings)));
+  const passphrase = lastingPassphrase(home.passphrases, home.record.setup);
   // Also for those that are off, because an own flag may open their ports.
   for (const { name, managed } of capabilities) {
     const secretFile = `${home.files.clusterKey}#${name}`;
-    secrets.set(secretFile, lastingSecret(home.passphrases, name, ROOT));
+    secrets.set(secretFile, lastingSecret(passphrase, { capability: name, user: ROOT, generation: 0 }));
     add(managed?.flags?.(secretFile) ?? {});
   }
   add(isWitness || observes ? { ...settings, 'backup-target': '' } : settings, 'the setting ');
@@ -86,7 +87,10 @@ export function managedConfig(
   }
   if (flags.get('backup-key-file')?.text === 'cluster.key') add({ 'backup-key-file': home.files.clusterKey });
   const readFile = (path: string) => secrets.get(path) ?? sources.readFile(path);
-  const config = configOfFlags({ flags, isFromFile: false }, { ...sources, readFile }, warn);
+  const config = followingRotations(
+    configOfFlags({ flags, isFromFile: false }, { ...sources, readFile }, warn),
+    home,
+  );
   return embed?.(config) ?? config;
 }
 
@@ -112,12 +116,16 @@ export function conflictsOf(own: GivenFlags, settings: ClusterSettings): HealthF
     );
 }
 
-/** The same at every member, and after a restore. */
-export function lastingSecret(passphrases: readonly string[], capability: string, user: string): string {
-  return createHmac('sha256', passphrases.at(-1)!)
-    .update(`synod secret of ${capability} for ${user}`)
-    .digest('hex')
-    .slice(0, 32);
+/** Lets the member follow a rotation of secrets without a restart. */
+function followingRotations(config: MemberConfig, home: MemberHome): MemberConfig {
+  const { clientTls, peerTls } = config;
+  const { clusterKey, clients, members } = home.files;
+  return {
+    ...config,
+    accessKeyPassphrases: { file: clusterKey, known: home.passphrases },
+    ...(clientTls && { clientTls: { ...clientTls, noticeFile: clients.notice } }),
+    ...(peerTls && { peerTls: { ...peerTls, noticeFile: members.notice } }),
+  };
 }
 
 export function peerUrlOf({ address, basePort }: MemberPlace): string {

@@ -5,7 +5,6 @@
 
 import type { Duplex } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
-import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
 import { Tasks } from '@synod/coordination/control/task.ts';
@@ -19,7 +18,7 @@ import { ConfigFailure } from '../../base/flags/config-problem.ts';
 import type { Log } from '../../base/log/log.ts';
 import { NODE_RUNTIME } from '../../base/runtime/runtime.ts';
 import type { Capability } from '../../host/contract/capability.ts';
-import { degraded, type HealthFinding, membersOf, warning } from '../../host/health.ts';
+import { degraded, type HealthFinding, warning } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { answered } from '../../host/own-calls.ts';
 import { read } from '../../host/service-calls.ts';
@@ -31,13 +30,13 @@ import { tryAddresses } from '../take-places.ts';
 import { takeDirectories } from '../taken-directories.ts';
 import { expiryOf } from './authority.ts';
 import { autopilotSettings } from './cluster-settings.ts';
-import { clientUrlsOf, credentialsText } from './credentials.ts';
 import { AUTHORITY_WARNING_MS, UPKEEP_MS } from './limits.ts';
 import { conflictsOf, equipMachine, type ManagedStart, managedConfig } from './managed-config.ts';
 import { type MemberHome, writeIfChanged } from './member-home.ts';
+import { rotationFindings, takeKey, usersInGrace, writeNotices } from './member-secrets.ts';
 import { OwnCertificates } from './own-certificates.ts';
 import { type ManagedRole, takeRole } from './roles.ts';
-import { adminKey, secureCluster } from './root-account.ts';
+import { adminKey, adminText, secureCluster } from './root-account.ts';
 
 export interface ManagedMemberParts {
   readonly home: MemberHome;
@@ -96,7 +95,7 @@ export class ManagedMember {
 
   /** @throws StartFailure (as a rejection) */
   async start(): Promise<void> {
-    const { home, log } = this.parts;
+    const { home } = this.parts;
     const lock = takeDirectories({ dataDirectory: home.directory });
     try {
       home.update({});
@@ -107,11 +106,14 @@ export class ManagedMember {
       lock.release();
     }
     await this.startWith(home.record.setup.settings);
-    this.tasks.repeat('renew its certificates', UPKEEP_MS, () => {
-      if (this.certificates.renewIfDue()) log.info('renewed its certificates');
-    });
+    this.tasks.repeat('renew its certificates', UPKEEP_MS, () => this.renewCertificates());
     this.tasks.repeat('follow the setup of the cluster', UPKEEP_MS, () => this.isServing && this.follow());
     this.tasks.repeat('run autopilot', UPKEEP_MS, () => this.isServing && this.role.steer());
+    this.tasks.repeat(
+      'go on with the rotation of secrets',
+      UPKEEP_MS,
+      () => this.isServing && this.role.rotate(),
+    );
   }
 
   /** As `RunningMember.connect`. */
@@ -175,22 +177,36 @@ export class ManagedMember {
       handler: (_, response) => sendText(response, 200, home.record.setup.clients.trusted.join('')),
     });
     host.checks.ofMember.push(() => [...this.findings()]);
+    host.checks.ofCluster.push(() =>
+      rotationFindings(home, control.ports.cluster.machine.state(setupModule).setup),
+    );
   }
 
   private async follow(): Promise<void> {
     const { host, role } = this;
     if (!role.knowsSetup()) return this.readiness.resolve();
     const setup = answered(await read(host.service, setupModule, false, (state) => state.setup!));
-    const { embed } = this.parts.given;
+    const {
+      home,
+      given: { embed },
+    } = this.parts;
+    if (setup !== this.settings.seen) await takeKey(host, home, setup);
+    const commonNames = await usersInGrace(host, home, setup);
     // An application's reads must not pause, so its observer takes new settings at its next start.
     if (embed && setup !== this.settings.seen) this.adopt(setup);
     this.settings.see(setup);
+    this.renewCertificates();
+    writeNotices(home, commonNames);
     if (!(await role.takePlace())) return;
     if (embed || (await this.writeAdminFile(setup))) this.readiness.resolve();
     await this.settings.follow(
       this.control,
       async (version) => (await role.isTurnToRestart(version)) && !this.tasks.isStopped,
     );
+  }
+
+  private renewCertificates(): void {
+    if (this.certificates.renewIfDue()) this.parts.log.info('renewed its certificates');
   }
 
   private adopt(setup: ClusterSetup): void {
@@ -202,20 +218,10 @@ export class ManagedMember {
   /** Resolves to false while root has no key. */
   private async writeAdminFile(setup: ClusterSetup): Promise<boolean> {
     const { home } = this.parts;
-    const { service } = this.host;
-    const key = await adminKey(this.host);
+    const { host, capabilities } = this;
+    const key = await adminKey(host);
     if (key === undefined) return false;
-    const text = credentialsText({
-      capabilities: this.capabilities,
-      format: 'shell',
-      user: ROOT,
-      keyId: key.id,
-      secret: key.secret,
-      authorityFile: home.files.clients.authority,
-      setup,
-      clientUrls: clientUrlsOf(await membersOf(service), service.memberId),
-      passphrases: home.passphrases,
-    });
+    const text = await adminText({ host, home, capabilities }, setup, key, home.files.clients.authority);
     writeIfChanged(home.files.admin, text);
     return true;
   }

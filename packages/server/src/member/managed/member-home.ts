@@ -30,6 +30,8 @@ export interface HomeRecord extends MemberPlace {
   readonly isFounding?: boolean;
   /** The `--restore` of its first start. */
   readonly restoredFrom?: string | undefined;
+  /** Secret. Keys for rotations that may yet begin. */
+  readonly offeredKeys?: readonly string[] | undefined;
   /** The authorities are the newest that the member has seen. The settings are the newest with which it could start. */
   readonly setup: ClusterSetup;
 }
@@ -41,10 +43,15 @@ export function homeFiles(directory: string) {
     record: join(directory, 'setup.json'),
     clusterKey: join(directory, 'cluster.key'),
     admin: join(directory, 'admin.env'),
-    clients: { authority: join(directory, 'authority.pem'), own: join(directory, 'tls', 'server.pem') },
+    clients: {
+      authority: join(directory, 'authority.pem'),
+      own: join(directory, 'tls', 'server.pem'),
+      notice: join(directory, 'tls', 'notice.json'),
+    },
     members: {
       authority: join(directory, 'tls', 'peer-authority.pem'),
       own: join(directory, 'tls', 'peer.pem'),
+      notice: join(directory, 'tls', 'peer-notice.json'),
     },
   };
 }
@@ -54,7 +61,7 @@ export class MemberHome {
   readonly directory: string;
   readonly files: ReturnType<typeof homeFiles>;
   /** Secret: the lines of `cluster.key`. */
-  readonly passphrases: readonly string[];
+  passphrases: readonly string[];
   record: HomeRecord;
 
   /** Writes nothing. */
@@ -77,8 +84,13 @@ export class MemberHome {
   /** The record comes last, so a directory that has it has the key. */
   create(): void {
     makeDirectory(this.directory);
-    writeWhole(this.files.clusterKey, `${this.passphrases.join('\n')}\n`);
+    this.keepPassphrases(this.passphrases);
     this.update({});
+  }
+
+  keepPassphrases(passphrases: readonly string[]): void {
+    writeWhole(this.files.clusterKey, `${passphrases.join('\n')}\n`);
+    this.passphrases = passphrases;
   }
 
   update(change: Partial<HomeRecord>): void {

@@ -41,7 +41,9 @@ export async function renewObserverHome(
     observes.some((peer) => hostOf(peer) === hostOf(url) && portOf(peer) === portOf(url) + PEER_OFFSET);
   if (setup.clients.trusted.map(pinOf).includes(token.pin) && token.endpoints.some(isKnown)) return;
   try {
-    home.record = (await observerHome(token, home.directory, home.record)).record;
+    const { record, passphrases } = await observerHome(token, home.directory, home.record);
+    home.keepPassphrases(passphrases);
+    home.record = record;
   } catch (error) {
     if (!(error instanceof JoinRefusal)) throw error;
     warn(`starts without the token: ${error.message}`);

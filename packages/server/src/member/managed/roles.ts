@@ -13,9 +13,11 @@ import type { Host } from '../../host/host.ts';
 import type { OwnCall } from '../../host/own-calls.ts';
 import { AutopilotDesk } from './autopilot-desk.ts';
 import { clusterActions } from './cluster-calls.ts';
-import { CLUSTER_CALLS, JOIN_CALLS } from './declared-calls.ts';
+import { CLUSTER_CALLS, JOIN_CALLS, SECRET_CALLS } from './declared-calls.ts';
 import { joinActions } from './join-calls.ts';
 import type { MemberHome } from './member-home.ts';
+import { serveKeys } from './member-secrets.ts';
+import { RotationSteps } from './rotation-steps.ts';
 
 export interface ManagedRole {
   /** False: its state may have an older setup than a token has brought. */
@@ -23,6 +25,8 @@ export interface ManagedRole {
   /** Resolves to whether it has its place in the cluster. Call it often, and never twice at once. */
   takePlace(): Promise<boolean>;
   steer(): Promise<void>;
+  /** Takes the next step of a rotation of secrets. */
+  rotate(): Promise<void>;
   isTurnToRestart(version: number): Promise<boolean>;
   /** Tells when it takes new settings. */
   readonly restartText: string;
@@ -45,7 +49,11 @@ function memberRole({ capabilities, host, control, home, settings }: RoleParts):
   const spareCount = (): number => ports.cluster.machine.directory.list().filter(isSpare).length;
   const { observe } = new AutopilotDesk(host, settings, spareCount);
   const autopilot = new Autopilot({ ...control, settings, observe });
-  host.calls.serve(CLUSTER_CALLS, () => clusterActions({ capabilities, host, ports, home }));
+  const parts = { capabilities, host, ports, home };
+  const rotation = new RotationSteps(parts);
+  serveKeys(host, home, capabilities);
+  host.calls.serve(CLUSTER_CALLS, () => clusterActions(parts));
+  host.calls.serve(SECRET_CALLS, async () => (await import('./secret-calls.ts')).secretActions(parts));
   host.calls.serve(JOIN_CALLS, () => joinActions(host, control));
   return {
     knowsSetup: () => true,
@@ -54,6 +62,7 @@ function memberRole({ capabilities, host, control, home, settings }: RoleParts):
       return !host.service.isLearner;
     },
     steer: () => autopilot.steer(),
+    rotate: () => rotation.advance(),
     isTurnToRestart: (version) => isTurnToRestart(control, version),
     restartText:
       'It restarts as soon as the others can do without it, unless the settings have failed at one of them.',
@@ -65,6 +74,7 @@ function observerRole({ host, control, home }: RoleParts): ManagedRole {
   const passUp = (call: OwnCall) => uplink.call(call, TRIAL_MS);
   host.calls.passOn(CLUSTER_CALLS, passUp);
   host.calls.passOn(JOIN_CALLS, passUp);
+  host.calls.passOn(SECRET_CALLS, passUp);
   return {
     knowsSetup: () => host.observers.isEnrolled,
     // A repair begins with these URLs, and the members of the first start may all be gone by then.
@@ -75,6 +85,7 @@ function observerRole({ host, control, home }: RoleParts): ManagedRole {
       return true;
     },
     steer: async () => {},
+    rotate: async () => {},
     isTurnToRestart: (version) =>
       isObserversTurn(control.ports, version, () => uplink.ask(MANAGED.standings, {})),
     restartText: 'Observers restart in turns, within three minutes after the members.',

@@ -5,11 +5,14 @@ import { accessKeysModule, LOGIN_KEY_PREFIX } from '@synod/coordination/access-k
 import { type AuthCommand, ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import { type ClusterSetup, setupModule } from '@synod/coordination/setup/setup-module.ts';
+import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { answered } from '../../host/own-calls.ts';
 import { read, submit } from '../../host/service-calls.ts';
 import { addAccessKey } from '../../services/access-keys/access-key-calls.ts';
 import { openSecret } from '../../services/access-keys/secret-seal.ts';
+import type { ClusterParts } from './cluster-calls.ts';
+import { clientUrlsOf, credentialsText } from './credentials.ts';
 
 /** Enables authentication, and then enters the setup, which marks the work as done. A founder that was killed repeats it. */
 export async function secureCluster({ service, passwords }: Host, setup: ClusterSetup): Promise<void> {
@@ -47,4 +50,24 @@ export async function adminKey({
   }
   if (service.status().leader !== service.memberId) return undefined;
   return await addAccessKey(service, passphrases, { user: ROOT, isLogin: true }, MEMBER_CALLER);
+}
+
+export async function adminText(
+  { host: { service }, home, capabilities }: Omit<ClusterParts, 'ports'>,
+  setup: ClusterSetup,
+  key: { readonly id: string; readonly secret: string },
+  authorityFile: string,
+): Promise<string> {
+  return credentialsText({
+    capabilities,
+    format: 'shell',
+    user: ROOT,
+    keyId: key.id,
+    secret: key.secret,
+    generation: answered(await read(service, setupModule, false, (state) => state.passwordGeneration(ROOT))),
+    authorityFile,
+    setup,
+    clientUrls: clientUrlsOf(await membersOf(service), service.memberId),
+    passphrases: home.passphrases,
+  });
 }

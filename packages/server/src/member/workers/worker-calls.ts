@@ -26,6 +26,7 @@ import { namespacesModule } from '@synod/coordination/namespaces/namespaces-modu
 import { queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
 import type { VoterReport } from '@synod/coordination/service/placement/voter-report.ts';
 import type { CoordinationService, MemberStatus } from '@synod/coordination/service/service-api.ts';
+import { setupModule } from '@synod/coordination/setup/setup-module.ts';
 import type { ClusterTime } from '@synod/coordination/state/cluster-time.ts';
 import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
 import type { LoadTables } from '../../base/admission/lanes.ts';
@@ -54,6 +55,7 @@ export const MIRRORED_MODULES = [
   groupsModule,
   placementsModule,
   accessKeysModule,
+  setupModule,
   namespacesModule,
   queueDirectoryModule,
   topicDirectoryModule,

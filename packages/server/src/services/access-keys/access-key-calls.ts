@@ -9,9 +9,10 @@ import {
 } from '@synod/coordination/access-keys/access-keys-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import type { Passphrases } from '../../host/member-config.ts';
 import { answered, type OwnCall, OwnCallError } from '../../host/own-calls.ts';
 import { read, submit } from '../../host/service-calls.ts';
-import { loginKeyId, sealSecret } from './secret-seal.ts';
+import { currentPassphrases, loginKeyId, sealSecret } from './secret-seal.ts';
 
 /** An id has 20 characters and a secret 40, as those of AWS, which some tools check. */
 const ID_PREFIX = 'SYND';
@@ -24,7 +25,7 @@ const REFUSALS: Readonly<Record<Exclude<AccessKeyResult['outcome'], 'done'>, str
   keyExists: 'the new id is in use: try again',
 };
 
-export function accessKeyActions(service: CoordinationService, passphrases: readonly string[]) {
+export function accessKeyActions(service: CoordinationService, passphrases: Passphrases) {
   return {
     add: ({ user }: { readonly user: string }, { caller }: OwnCall) =>
       addAccessKey(service, passphrases, { user }, caller),
@@ -36,10 +37,11 @@ export function accessKeyActions(service: CoordinationService, passphrases: read
 
 export async function addAccessKey(
   service: CoordinationService,
-  [passphrase]: readonly string[],
+  passphrases: Passphrases,
   { user, isLogin = false }: { readonly user: string; readonly isLogin?: boolean },
   caller: Caller | undefined,
 ): Promise<Record<'id' | 'user' | 'secret', string>> {
+  const [passphrase] = currentPassphrases(passphrases);
   if (passphrase === undefined)
     throw new OwnCallError(
       STATUS.failedPrecondition,

@@ -3,11 +3,14 @@
  * passphrases come from a file that every member has. The first one encrypts, and all of them decrypt. Also checks login keys.
  */
 import { createCipheriv, createDecipheriv, hash, hkdfSync, randomBytes, timingSafeEqual } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import {
   type AccessKey,
   type AccessKeys,
   LOGIN_KEY_PREFIX,
 } from '@synod/coordination/access-keys/access-keys-module.ts';
+import { passphrasesIn } from '../../base/flags/passphrase-file.ts';
+import type { Passphrases } from '../../host/member-config.ts';
 
 /** A sealed secret is the format, the nonce, the ciphertext and the tag, joined by dots. */
 const FORMAT = 'v1';
@@ -17,6 +20,27 @@ const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
 type Owner = Pick<AccessKey, 'id' | 'user'>;
+
+export function newPassphrase(): string {
+  return randomBytes(KEY_BYTES).toString('hex');
+}
+
+/** The newest first. */
+export function currentPassphrases(passphrases: Passphrases): readonly string[] {
+  if (!('file' in passphrases)) return passphrases;
+  try {
+    const sources = { readFile: (path: string) => readFileSync(path), workingDirectory: '' };
+    passphrases.known = passphrasesIn({ text: passphrases.file, origin: 'cluster.key' }, sources);
+  } catch {
+    // The known ones still open what they have sealed.
+  }
+  return passphrases.known;
+}
+
+/** Names a passphrase in public. */
+export function passphraseId(passphrase: string): string {
+  return hash('sha256', `synod id of ${passphrase}`).slice(0, 16);
+}
 
 export function sealSecret(passphrase: string, owner: Owner, secret: string): string {
   const nonce = randomBytes(NONCE_BYTES);
@@ -28,10 +52,9 @@ export function sealSecret(passphrase: string, owner: Owner, secret: string): st
 }
 
 /** Undefined: none of the passphrases sealed it. */
-export function openSecret(
-  passphrases: readonly string[],
-  key: Omit<AccessKey, 'createdMs'>,
-): string | undefined {
+export function openSecret(passphrases: Passphrases, key: Omit<AccessKey, 'createdMs'>): string | undefined {
+  if ('file' in passphrases)
+    return openSecret(passphrases.known, key) ?? openSecret(currentPassphrases(passphrases), key);
   const [format, ...parts] = key.sealedSecret.split('.');
   const [nonce, sealed, tag] = parts.map((part) => Buffer.from(part, 'base64url'));
   if (format !== FORMAT || nonce === undefined || sealed === undefined || tag === undefined) return undefined;
@@ -70,7 +93,7 @@ export function loginKeyId(secret: string): string {
 
 export function isLoginSecret(
   keys: AccessKeys,
-  passphrases: readonly string[],
+  passphrases: Passphrases,
   user: string,
   text: string,
 ): boolean {

@@ -1,5 +1,6 @@
 /** Finds the access key that signed a request. Does not decide what its user may do. */
 import type { AccessKey, AccessKeys } from '@synod/coordination/access-keys/access-keys-module.ts';
+import type { Passphrases } from '../../host/member-config.ts';
 import { openSecret } from './secret-seal.ts';
 import {
   isSignedWith,
@@ -20,7 +21,7 @@ export interface SignatureRefusal {
 
 export interface SignatureCheckParts {
   readonly keys: Pick<AccessKeys, 'byId'>;
-  readonly passphrases: readonly string[];
+  readonly passphrases: Passphrases;
   /** The name of the service in the scope of signatures. */
   readonly service: string;
   /** Headers that change the meaning of a request, so that they must be signed if they are there. */

@@ -1,11 +1,12 @@
 /** What only a member itself can find out: its certificates, its passphrases, its disk, and the checks that its parts have added. */
 import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
+import { setupModule } from '@synod/coordination/setup/setup-module.ts';
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import { isPublicLine } from '../../base/flags/passphrase-file.ts';
 import { degraded, failure, type HealthCheck, type HealthFinding, warning } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { isServiceFailure, read } from '../../host/service-calls.ts';
-import { openSecret } from '../access-keys/secret-seal.ts';
+import { currentPassphrases, openSecret } from '../access-keys/secret-seal.ts';
 import { certificateFindings } from './certificate-findings.ts';
 
 export function ownFindings(host: Host, triesWrites = false): Promise<HealthFinding[]> {
@@ -48,8 +49,11 @@ function slowDisk({ health }: Host): HealthFinding[] {
   ];
 }
 
-function publicPassphrases({ config }: Host): HealthFinding[] {
-  if (!config.accessKeyPassphrases.some(isPublicLine)) return [];
+async function publicPassphrases({ service, config }: Host): Promise<HealthFinding[]> {
+  if (!currentPassphrases(config.accessKeyPassphrases).some(isPublicLine)) return [];
+  // After a rotation, the old lines only open older backups.
+  if (config.isManaged && (await read(service, setupModule, false, ({ setup }) => setup?.rotation)))
+    return [];
   return [
     warning(
       'Its key file has a line that is no secret, such as a heading or a public key. Access keys may be encrypted with that line.',
@@ -63,7 +67,7 @@ function publicPassphrases({ config }: Host): HealthFinding[] {
 async function sealedKeys({ service, config }: Host): Promise<HealthFinding[]> {
   // A witness checks no signatures.
   if (config.isWitness) return [];
-  const passphrases = config.accessKeyPassphrases;
+  const passphrases = currentPassphrases(config.accessKeyPassphrases);
   const count = await read(
     service,
     accessKeysModule,

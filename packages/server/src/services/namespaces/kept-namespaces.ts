@@ -49,6 +49,13 @@ export class KeptNamespaces {
       const kept = this.kept.get(question.group);
       return (await kept?.served?.compact()) ? [this.reportOf(kept!)] : [];
     }
+    if (question.kind === 'oldSecrets') {
+      const reports = [...this.kept.values()].map(async (kept) => {
+        const oldSecrets = await kept.served?.oldSecrets(question);
+        return oldSecrets === undefined ? [] : { ...this.reportOf(kept), oldSecrets };
+      });
+      return (await Promise.all(reports)).flat();
+    }
     if (question.kind === 'report') {
       this.review();
       return [...this.kept.values()].map((kept) => this.reportOf(kept));

@@ -17,7 +17,7 @@ import { STATUS } from '@synod/network/grpc/status.ts';
 import type { BasicHost } from '../../host/host.ts';
 import { answered, fieldIn, type OwnCall, OwnCallError, textIn } from '../../host/own-calls.ts';
 import { submit } from '../../host/service-calls.ts';
-import { sealSecret } from '../access-keys/secret-seal.ts';
+import { currentPassphrases, sealSecret } from '../access-keys/secret-seal.ts';
 import { PIECE_WAIT_MS } from './limits.ts';
 import { countIn, invalid, nameIn, passwordIn, protocolIn, settingsIn } from './namespace-input.ts';
 import { askMembers, listNamespaces } from './namespace-list.ts';
@@ -149,7 +149,7 @@ async function rootOf(
   // The restored state has taken this edition already. If that state is ever lost, the namespace is closed instead of open.
   if (!isNew) return { root: { edition, passwordHash, key: undefined } };
   const key = protocols.get(protocol)?.checksSecrets
-    ? keyOf(password, config.accessKeyPassphrases)
+    ? keyOf(password, currentPassphrases(config.accessKeyPassphrases))
     : undefined;
   return {
     root: { edition: edition + 1, passwordHash, key },

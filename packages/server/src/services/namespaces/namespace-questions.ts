@@ -1,5 +1,6 @@
 /** What members ask each other about namespaces. */
 import { question } from '@synod/coordination/control/questions.ts';
+import type { OldSecret, Revocation } from '../../host/old-secrets.ts';
 import { ANSWER_MS } from './limits.ts';
 import type { FillPiece } from './namespace-filling.ts';
 import type { PortPlace } from './namespace-port.ts';
@@ -17,6 +18,8 @@ export type NamespaceQuestion =
   | /** Gives a NamespaceReport for each. */ { readonly kind: 'report' }
   /** Gives the group's NamespaceReport if this member has compacted all its history. */
   | { readonly kind: 'compact'; readonly group: string }
+  /** Gives a NamespaceReport with `oldSecrets` for each namespace that this member leads, once the revocation is done there. */
+  | ({ readonly kind: 'oldSecrets' } & Revocation)
   /** The member stops, and has passed on connections. */
   | { readonly kind: 'dismiss'; readonly member: string };
 
@@ -28,6 +31,7 @@ export interface NamespaceReport {
   readonly rootEdition: number;
   readonly urls: readonly string[];
   readonly portProblem: string | undefined;
+  readonly oldSecrets?: readonly OldSecret[];
   /** Undefined: it has no open copy. */
   readonly copy:
     | {

@@ -13,6 +13,7 @@ import {
 import { dismiss } from '@synod/network/sockets/dismissal.ts';
 import type { GroupState, PlacedGroup, ServedCopy } from '../../engine/groups/groups-api.ts';
 import type { Protocol } from '../../host/host.ts';
+import type { OldSecret, Revocation } from '../../host/old-secrets.ts';
 import { OwnCallError } from '../../host/own-calls.ts';
 import { isServiceFailure, read, submit } from '../../host/service-calls.ts';
 import type { SharedRate } from '../../host/shared-rate.ts';
@@ -20,6 +21,7 @@ import { type PassedAnswer, type PassedCall, serveUndo, UNDO_CALLS } from '../un
 import { IDLE_DISMISSED_MS, POLL_MS } from './limits.ts';
 import { type NamespaceHost, namespaceHost } from './namespace-host.ts';
 import { namespaceUrls, portAt } from './namespace-port.ts';
+import { namespaceSecrets } from './namespace-secrets.ts';
 import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 
 /** What outlasts a copy. */
@@ -40,6 +42,8 @@ export class ServedNamespace implements ServedCopy {
   private running: { readonly host: NamespaceHost; readonly protocol: Protocol } | undefined;
   private isLeaving = false;
   private isBusy = false;
+  /** The last one that is done here. A rotation repeats it while another part fails, and it interrupts watches. */
+  private revoked: Revocation | undefined;
 
   constructor(around: NamespaceSurroundings, keeper: NamespaceKeeper, state: GroupState) {
     this.around = around;
@@ -115,6 +119,21 @@ export class ServedNamespace implements ServedCopy {
       if (!(error instanceof OwnCallError)) throw error;
       return [{ status: error.status, message: error.message }];
     }
+  }
+
+  /** Undefined: this member does not lead, or has not finished. */
+  async oldSecrets(wanted: Revocation): Promise<OldSecret[] | undefined> {
+    const {
+      running,
+      state: { service },
+    } = this;
+    if (running === undefined || !this.hasRoot || service.status().leader !== service.memberId)
+      return undefined;
+    const revocation = isDeepStrictEqual(wanted, this.revoked) ? { keyId: wanted.keyId } : wanted;
+    const ofUsers = await namespaceSecrets(this.around.host, service, this.keeper.namespace, revocation);
+    const left = ofUsers?.concat((await running.protocol.oldSecrets?.(revocation)) ?? []);
+    if (left !== undefined && wanted.revokes !== undefined) this.revoked = wanted;
+    return left;
   }
 
   async vacate(): Promise<void> {

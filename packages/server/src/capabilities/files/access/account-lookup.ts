@@ -5,6 +5,7 @@ import { type Permission, ROOT } from '@synod/coordination/auth/auth-commands.ts
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
 import type { BasicHost } from '../../../host/host.ts';
+import type { Passphrases } from '../../../host/member-config.ts';
 import { isServiceFailure, read } from '../../../host/service-calls.ts';
 import { isSameSecret, openSecret } from '../../../services/access-keys/secret-seal.ts';
 
@@ -38,9 +39,9 @@ const UNAVAILABLE: FileAccount = { kind: 'unavailable' };
 
 export class AccountLookup {
   private readonly host: BasicHost;
-  private readonly passphrases: readonly string[];
+  private readonly passphrases: Passphrases;
 
-  constructor(host: BasicHost, passphrases: readonly string[]) {
+  constructor(host: BasicHost, passphrases: Passphrases) {
     this.host = host;
     this.passphrases = passphrases;
   }

@@ -1,5 +1,6 @@
 /** The settings of the file store and its doors. They are cloned into its thread. */
 import type { ConnectionLimits } from '@synod/network/sockets/connection-budget.ts';
+import type { Passphrases } from '../../../host/member-config.ts';
 import type { ClientTls } from '../../../host/port-tls.ts';
 
 export interface FileSettings {
@@ -25,5 +26,5 @@ export interface DoorConfig extends FileSettings {
   /** The thread's part of the member's memory limit. */
   readonly memoryBytes: number;
   /** Secret. They decrypt access keys. */
-  readonly passphrases: readonly string[];
+  readonly passphrases: Passphrases;
 }

@@ -17,7 +17,6 @@ export interface LeaderBoundStream {
 
 export class LeaderRequirement implements LeaderListener {
   private readonly context: EtcdContext;
-  /** Open streams whose clients require a leader. */
   private readonly streams = new Set<LeaderBoundStream>();
   /** Runs while no leader is known. */
   private timer: Timer | undefined;
@@ -27,9 +26,8 @@ export class LeaderRequirement implements LeaderListener {
     context.service.addLeaderListener(this);
   }
 
-  /** Watches the stream if its client requires a leader. */
   opened(stream: LeaderBoundStream): void {
-    if (requiresLeader(stream.call)) this.streams.add(stream);
+    this.streams.add(stream);
   }
 
   closed(stream: LeaderBoundStream): void {
@@ -43,7 +41,7 @@ export class LeaderRequirement implements LeaderListener {
     } else if (this.timer === undefined) {
       const { options, service } = this.context;
       const timeoutMs = ELECTION_TIMEOUTS_WITHOUT_LEADER * options.electionTimeoutMs * service.distanceFactor;
-      this.timer = this.context.clock.setTimeout(() => this.endAll(), timeoutMs);
+      this.timer = this.context.clock.setTimeout(() => this.endLeaderBound(), timeoutMs);
       this.timer.unref();
     }
   }
@@ -56,13 +54,24 @@ export class LeaderRequirement implements LeaderListener {
     this.streams.clear();
   }
 
-  private endAll(): void {
+  /** Clients resume a stream after this error, and must show valid credentials for that. */
+  interruptAll(): void {
+    this.end([...this.streams], 'leaderChanged');
+  }
+
+  private endLeaderBound(): void {
     this.timer = undefined;
-    const ended = [...this.streams];
-    this.streams.clear();
-    for (const stream of ended) {
+    this.end(
+      [...this.streams].filter(({ call }) => requiresLeader(call)),
+      'noLeader',
+    );
+  }
+
+  private end(streams: readonly LeaderBoundStream[], code: 'noLeader' | 'leaderChanged'): void {
+    for (const stream of streams) {
+      this.streams.delete(stream);
       stream.leaderLost();
-      this.context.fail(stream.call, 'noLeader');
+      this.context.fail(stream.call, code);
     }
   }
 }

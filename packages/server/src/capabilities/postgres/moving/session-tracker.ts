@@ -1,4 +1,4 @@
-/** Watches both directions of a session, to know when it is idle and what it needs at another primary. Safety does not depend on it. */
+/** Watches both directions of a session, to know when it is idle and what it needs at another primary. No commit's safety depends on it. */
 import { MessageScanner } from '../wire/message-scanner.ts';
 import { ANSWER, AUTHENTICATION, COPY, REQUEST } from '../wire/messages.ts';
 import { type MovedSession, SETS_CUSTOM_PARAMETER, SETS_HIDDEN_STATE } from './session-state.ts';
@@ -45,6 +45,13 @@ export class SessionTracker {
   hasWeakenedCommit = false;
   /** The client's SQL has asked for an advisory lock. */
   mayHoldLock = false;
+  /** The client has logged in with its password from before a rotation of secrets. */
+  hasOldPassword = false;
+
+  /** Of the role's password at the login, in base64. */
+  get salt(): string | undefined {
+    return /,s=([^,]+)/.exec(this.login[1] ?? '')?.[1];
+  }
 
   get awaitsAnswer(): boolean {
     return this.unanswered > 0 || this.isInRequest;

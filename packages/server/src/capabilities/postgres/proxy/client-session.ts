@@ -9,7 +9,7 @@ import { DRAIN_MS } from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
 import { ANSWER, fatal, report, SQL_STATE, SqlFailure, type StartupRequest } from '../wire/messages.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
-import type { LoginPace } from './login-pace.ts';
+import { type LoginPace, roleOf } from './login-pace.ts';
 import { hangUp, type PrimaryRouter, type SessionUpstream } from './router.ts';
 
 const LOST = 'the database server has changed, or no quorum of members confirms its answers';
@@ -19,6 +19,10 @@ const LOST_IN_REQUEST = new SqlFailure(
 );
 const LOST_BETWEEN_REQUESTS = new SqlFailure(SQL_STATE.shutdown, `${LOST}. Connect again`);
 const MEMBER_STOPS = new SqlFailure(SQL_STATE.shutdown, 'this member is stopping. Connect to another one');
+const REVOKED = new SqlFailure(
+  SQL_STATE.shutdown,
+  'the password of this session was revoked. Connect with new credentials',
+);
 const COMMIT_NOTICE = report(
   'NOTICE',
   SQL_STATE.success,
@@ -30,7 +34,7 @@ export class ProxiedSession {
   private readonly startup: StartupRequest;
   private readonly router: PrimaryRouter;
   private readonly pace: LoginPace;
-  private readonly tracker = new SessionTracker();
+  private readonly tracker: SessionTracker;
   /** Undefined while the session moves or its login is held back, and after its end. */
   private upstream: SessionUpstream | undefined;
   private isMemberStopping = false;
@@ -42,7 +46,9 @@ export class ProxiedSession {
     router: PrimaryRouter,
     upstream: SessionUpstream,
     pace: LoginPace,
+    tracker = new SessionTracker(),
   ) {
+    this.tracker = tracker;
     this.pace = pace;
     this.client = client;
     this.startup = startup;
@@ -63,6 +69,13 @@ export class ProxiedSession {
   /** Ends the session now: this member no longer learns which primary counts. */
   abandon(): void {
     this.lost();
+  }
+
+  /** @param salts by role, of the only passwords that still count */
+  endIfRevoked(salts: ReadonlyMap<string, string>, isGraceOver: boolean): void {
+    const current = salts.get(roleOf(this.startup));
+    const { salt = current, hasOldPassword } = this.tracker;
+    if ((hasOldPassword && isGraceOver) || (current !== undefined && salt !== current)) this.end(REVOKED);
   }
 
   /** This member has no leader. The primary may soon give this session up, and grant its lock to another. */

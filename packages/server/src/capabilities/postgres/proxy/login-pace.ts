@@ -10,10 +10,11 @@ export type LoginPace = (isRight: boolean) => number;
 /** PostgreSQL cuts a longer name off, so all that begin alike are one user. */
 const NAME_BYTES_MAX = 63;
 
-export function loginPace(pace: SignInPace, client: Duplex, { parameters }: StartupRequest): LoginPace {
-  const sender = senderOf(
-    (client as Socket).remoteAddress,
-    (parameters['user'] ?? '').slice(0, NAME_BYTES_MAX),
-  );
+export function roleOf({ parameters }: StartupRequest): string {
+  return Buffer.from(parameters['user'] ?? '', 'latin1').toString('utf8', 0, NAME_BYTES_MAX);
+}
+
+export function loginPace(pace: SignInPace, client: Duplex, startup: StartupRequest): LoginPace {
+  const sender = senderOf((client as Socket).remoteAddress, roleOf(startup));
   return (isRight) => pace.after(sender, isRight);
 }

@@ -1,5 +1,5 @@
 /** The client's side of SCRAM-SHA-256 (RFC 5802 and 7677). */
-import { createHash, createHmac, pbkdf2Sync, randomBytes } from 'node:crypto';
+import { createHmac, hash, pbkdf2Sync, randomBytes } from 'node:crypto';
 
 export const SCRAM_MECHANISM = 'SCRAM-SHA-256';
 
@@ -21,17 +21,32 @@ export class ScramLogin {
   final(serverFirst: string, secret: ScramSecret): string {
     const [, nonce = '', salt = '', iterations] = /^r=([^,]+),s=([^,]+),i=(\d+)/.exec(serverFirst) ?? [];
     if (!nonce.startsWith(this.nonce)) throw new Error("the server's SCRAM challenge is not valid");
-    const { clientKey, serverKey } = secret(Buffer.from(salt, 'base64'), Number(iterations));
+    const keys = secret(Buffer.from(salt, 'base64'), Number(iterations));
     const withoutProof = `c=biws,r=${nonce}`;
-    const signed = signedText([this.first, serverFirst, withoutProof]);
-    this.expected = `v=${hmac(serverKey, signed).toString('base64')}`;
-    const proof = xor(clientKey, hmac(createHash('sha256').update(clientKey).digest(), signed));
-    return `${withoutProof},p=${proof.toString('base64')}`;
+    const { clientFinal, serverFinal } = finalMessages([this.first, serverFirst, withoutProof], keys);
+    this.expected = serverFinal;
+    return clientFinal;
   }
 
   verify(serverFinal: string): void {
     if (serverFinal !== this.expected) throw new Error('the server does not know the password');
   }
+}
+
+/** What both sides send last if they have these keys. Ignores a proof in the transcript. */
+export function finalMessages(transcript: ScramTranscript, { clientKey, serverKey }: ScramKeys) {
+  const signed = signedText(transcript);
+  const proof = xor(clientKey, hmac(hash('sha256', clientKey, 'buffer'), signed));
+  return {
+    clientFinal: `${transcript[2].split(',p=')[0]},p=${proof.toString('base64')}`,
+    serverFinal: `v=${hmac(serverKey, signed).toString('base64')}`,
+  };
+}
+
+/** A password as `pg_authid` has it. @param salt in base64 */
+export function verifierOf(password: string, salt: string, iterations: number): string {
+  const { clientKey, serverKey } = passwordSecret(password)(Buffer.from(salt, 'base64'), iterations);
+  return `${SCRAM_MECHANISM}$${iterations}:${salt}$${hash('sha256', clientKey, 'base64')}:${serverKey.toString('base64')}`;
 }
 
 export function passwordSecret(password: string): ScramSecret {

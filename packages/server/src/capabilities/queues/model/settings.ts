@@ -1,4 +1,5 @@
 /** How a member is configured for queues. */
+import type { Passphrases } from '../../../host/member-config.ts';
 
 export interface SqsSettings {
   /** Empty: only the SDK and the command line reach the queues through this member. */
@@ -19,5 +20,5 @@ export interface SqsSettings {
 
 export interface SqsConfig {
   readonly sqs: SqsSettings;
-  readonly accessKeyPassphrases: readonly string[];
+  readonly accessKeyPassphrases: Passphrases;
 }

@@ -282,6 +282,7 @@ export class ClientConnection implements Requester {
       shortestSessionMs: this.host.shortestSessionMs(),
       isReadOnly,
       isAnonymous,
+      keyId: this.host.users.keyId,
     };
     const opened = this.awaitSession((opening) => {
       if (opening === 'unavailable') this.destroy();

@@ -5,7 +5,7 @@ import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
 import { SASL_SUPER } from '@synod/coordination/tree/access-lists.ts';
 import type { Host } from '../../../host/host.ts';
-import { openSecret } from '../../../services/access-keys/secret-seal.ts';
+import { currentPassphrases, openSecret, passphraseId } from '../../../services/access-keys/secret-seal.ts';
 
 export interface LoginOptions {
   /** Secret. The passwords of the JAAS file, by user. */
@@ -38,6 +38,12 @@ export class LoginUsers {
 
   get offersSasl(): boolean {
     return this.options.saslPasswords.size > 0 || this.hasOwnUsers;
+  }
+
+  /** Of the newest line of `cluster.key`. Empty: the cluster is not managed. */
+  get keyId(): string {
+    const { accessKeyPassphrases: passphrases, isManaged } = this.host.config;
+    return isManaged ? passphraseId(currentPassphrases(passphrases)[0]!) : '';
   }
 
   /** While authentication is disabled, anybody can add a user with the role root. */

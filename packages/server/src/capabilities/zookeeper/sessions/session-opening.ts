@@ -37,9 +37,17 @@ interface SessionOptions {
   readonly isReadOnly: boolean;
   /** The client has yet to log in, so a new session is only promised. */
   readonly isAnonymous: boolean;
+  /** The id of the newest line of `cluster.key`, or empty. */
+  readonly keyId: string;
 }
 
 const PASSWORD_BYTES = 16;
+const MARK_BYTES = 4;
+
+/** Begins the password of each new session, so that a rotation of secrets can tell the older sessions. */
+export function passwordMark(keyId: string): string {
+  return Buffer.from(keyId, 'hex').toString('latin1', 0, MARK_BYTES);
+}
 
 export function openSession(
   request: ConnectRequest,
@@ -58,8 +66,8 @@ export function openSession(
   check(request, tree, isPromised, (problem) => {
     if (problem !== undefined) done(problem);
     else if (options.isReadOnly) finish(tree, { ...readOnlySession(request), timeoutMs }, done);
-    else if (isPromised) promise(tree, timeoutMs, owner, done);
-    else if (request.sessionId === NO_SESSION) create(tree, timeoutMs, owner, done);
+    else if (isPromised) promise(options, timeoutMs, owner, done);
+    else if (request.sessionId === NO_SESSION) create(options, timeoutMs, owner, done);
     else attach(request, tree, timeoutMs, owner, done);
   });
 }
@@ -105,13 +113,13 @@ function hasWrongPassword({ sessionId, passwd }: ConnectRequest, state: TreeRead
   return passwd?.length !== expected.length || !timingSafeEqual(passwd, expected);
 }
 
-function newSession(): { readonly session: ZkSessionId; readonly password: string } {
+function newSession(keyId = ''): { readonly session: ZkSessionId; readonly password: string } {
   const id = randomBytes(8);
   // Java's clients show ids as signed numbers, and a first byte of 0xff marks other owners of znodes.
   id[0]! &= 0x7f;
   return {
     session: zkSessionId(id.toString('hex')),
-    password: randomBytes(PASSWORD_BYTES).toString('latin1'),
+    password: (passwordMark(keyId) + randomBytes(PASSWORD_BYTES).toString('latin1')).slice(0, PASSWORD_BYTES),
   };
 }
 
@@ -122,21 +130,22 @@ function readOnlySession({ sessionId, passwd }: ConnectRequest): Omit<OpenedSess
 }
 
 function create(
-  tree: TreeAccess,
+  options: SessionOptions,
   timeoutMs: number,
   owner: SessionOwner,
   done: (opening: SessionOpening) => void,
 ): void {
-  const facts = { ...newSession(), timeoutMs };
+  const { tree, keyId } = options;
+  const facts = { ...newSession(keyId), timeoutMs };
   connect(tree, { module: 'tree', kind: 'createSession', ...facts }, owner, (answer) => {
     if (answer.kind === 'sessionConnected') finish(tree, { ...facts, connected: answer }, done);
-    else if (answer.kind === 'attachmentRefused') create(tree, timeoutMs, owner, done);
+    else if (answer.kind === 'attachmentRefused') create(options, timeoutMs, owner, done);
     else done('unavailable');
   });
 }
 
-function promise(...[tree, timeoutMs, owner, done]: Parameters<typeof create>): void {
-  const facts = { ...newSession(), timeoutMs };
+function promise(...[{ tree, keyId }, timeoutMs, owner, done]: Parameters<typeof create>): void {
+  const facts = { ...newSession(keyId), timeoutMs };
   const establish = (established: typeof done): void =>
     connect(tree, { module: 'tree', kind: 'createSession', ...facts }, owner, (answer) => {
       if (answer.kind === 'sessionConnected') finish(tree, { ...facts, connected: answer }, established);

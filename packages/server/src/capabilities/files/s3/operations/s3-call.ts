@@ -11,6 +11,7 @@ import {
 } from '@synod/coordination/files/model/file-values.ts';
 import { WEB_SINCE } from '@synod/coordination/files/model/limits.ts';
 import type { RemoteCalls } from '../../../../engine/threads/call-channel.ts';
+import type { Passphrases } from '../../../../host/member-config.ts';
 import type { DoorAdmission } from '../../access/admission.ts';
 import type { S3MemberCalls } from '../../api/door-api.ts';
 import type { ViewedPlace } from '../../exchange/bucket-view.ts';
@@ -34,7 +35,7 @@ export interface S3Parts {
     readonly region: string;
     readonly isEncryptedAtRest?: boolean;
     readonly domains: readonly string[];
-    readonly passphrases: readonly string[];
+    readonly passphrases: Passphrases;
   };
 }
 

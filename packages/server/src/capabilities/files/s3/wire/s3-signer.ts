@@ -3,6 +3,7 @@ import { hash, timingSafeEqual } from 'node:crypto';
 import type { AccessKey } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { requestTarget } from '../../../../host/http/request-target.ts';
+import type { Passphrases } from '../../../../host/member-config.ts';
 import { openSecret } from '../../../../services/access-keys/secret-seal.ts';
 import {
   SignatureCheck,
@@ -45,10 +46,10 @@ const CODES: Readonly<Record<SignatureRefusal['code'], S3ErrorCode>> = {
 
 export class S3Signers {
   private readonly admission: DoorAdmission;
-  private readonly passphrases: readonly string[];
+  private readonly passphrases: Passphrases;
   private readonly checks = new WeakMap<AccessKey, SignatureCheck>();
 
-  constructor(admission: DoorAdmission, passphrases: readonly string[]) {
+  constructor(admission: DoorAdmission, passphrases: Passphrases) {
     this.admission = admission;
     this.passphrases = passphrases;
   }

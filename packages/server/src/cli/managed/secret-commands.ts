@@ -1,0 +1,173 @@
+/** `synod secrets`: begins and ends a rotation of secrets, and waits for the members, which do the work. */
+import { resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { CallFailure } from '@synod/client/call-failure.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import { pathWithHome } from '../../base/flags/home-path.ts';
+import type { OldSecret } from '../../host/old-secrets.ts';
+import { SECRET_CALLS } from '../../member/managed/declared-calls.ts';
+import { clientCommand } from '../../terminal/commands/client-command.ts';
+import { CommandFailure } from '../../terminal/commands/command-failure.ts';
+import { booleanFlag, textFlag } from '../../terminal/commands/flags.ts';
+import { callService, firstWord, type OwnContext, report } from '../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
+import { alignedRows, shellWord } from '../../terminal/process/help-layout.ts';
+import { POLL_MS, STANDSTILL_MS_MAX } from './cluster-call.ts';
+import { RootLogin } from './root-login.ts';
+
+const NO_WORDS = { min: 0, max: 0 };
+
+const HEADINGS: Readonly<Record<OldSecret['state'], string>> = {
+  revoked: 'These have lost their access:',
+  inGrace: 'These old credentials still work, also for whoever has the old disk:',
+  chosen: 'The old disk has hashes of these passwords. Change those that you have not changed since:',
+};
+
+const NOT_MANAGED = `this command needs a cluster of \`synod init\`, with this release at every member. In a cluster of \`synod start\`:
+  1. Remove the member whose disk was lost, and revoke its certificates with --peer-crl-file and --client-crl-file.
+  2. Put a new first line into --access-key-file and --backup-key-file, and restart the members.
+  3. Replace every access key, and change every password, in the database and the namespaces too.
+See docs/operate/secrets.md`;
+
+export const secretsRotate = clientCommand({
+  usage: '[options]',
+  description:
+    'Replaces cluster.key, both CAs and root’s credentials at once. Applications keep working until `synod secrets finish`. A member that is down needs a new token afterwards. If the command is interrupted, run it again. See docs/operate/secrets.md.',
+  flags: {
+    now: booleanFlag('also revoke the credentials of applications at once'),
+    file: textFlag(
+      'where to write root’s new credentials (default root.env; a member has them in admin.env)',
+    ),
+  },
+  examples: ['synod secrets rotate', 'synod secrets rotate --now'],
+  async run(context) {
+    firstWord(context, 'no argument', NO_WORDS);
+    const { flags, terminal } = context;
+    const login = new RootLogin(context, resolve(pathWithHome(flags.file || 'root.env')));
+    try {
+      const signIn = () => login.signIn(stageOf);
+      const { stage = 'done' } = await (login.hasPendingSecret ? patiently(signIn) : signIn());
+      if (stage === 'done' && !login.isNew) await begin(login, !flags.now);
+      else
+        terminal.error(
+          'Continuing the last rotation. If a disk was lost since it began, finish it, and rotate again.\n',
+        );
+      const file = login.isNew ? await patiently(() => login.save(flags.file !== '')) : undefined;
+      if (file !== undefined)
+        terminal.error(`Root has new credentials. Load them with: . ${shellWord(file)}\n`);
+      await (flags.now ? finish : untilSettled)(login.context);
+      const code = await patiently(() => showStatus(login.context, file));
+      if (login.isNew) login.forgetPending();
+      return code;
+    } finally {
+      login.close();
+    }
+  },
+});
+
+export const secretsStatus = clientCommand({
+  usage: '',
+  description: '',
+  flags: {},
+  examples: ['synod secrets status'],
+  run(context) {
+    firstWord(context, 'no argument', NO_WORDS);
+    return showStatus(context);
+  },
+});
+
+export const secretsFinish = clientCommand({
+  usage: '',
+  description:
+    'Ends the grace period of `synod secrets rotate`. Applications with new credentials keep working.',
+  flags: {},
+  examples: ['synod secrets finish'],
+  async run(context) {
+    firstWord(context, 'no argument', NO_WORDS);
+    if ((await stageOf(context)).stage === undefined)
+      throw new CommandFailure(EXIT_FAILED, 'no rotation has begun: run `synod secrets rotate`');
+    await finish(context);
+    return showStatus(context);
+  },
+});
+
+async function begin(login: RootLogin, hasGrace: boolean): Promise<void> {
+  const isFirstRun = !login.hasPendingSecret;
+  try {
+    await callService(login.context, SECRET_CALLS, 'rotate', { rootSecret: login.drawSecret(), hasGrace });
+  } catch (error) {
+    if (!(error instanceof CallFailure)) throw error;
+    if (error.status.code !== STATUS.failedPrecondition)
+      throw new CommandFailure(
+        EXIT_FAILED,
+        `${error.message}. The rotation may have begun: run the same command again`,
+      );
+    if (isFirstRun) login.forgetPending();
+    throw error;
+  }
+  await patiently(async () => (await login.signIn(stageOf)) && (login.isNew || undefined));
+}
+
+async function finish(context: OwnContext): Promise<void> {
+  await patiently(() => callService(context, SECRET_CALLS, 'finish', {}));
+  await untilSettled(context);
+}
+
+async function untilSettled(context: OwnContext): Promise<void> {
+  let now = await patiently(() => stageOf(context));
+  while (now.stage !== 'done' && !(now.stage === 'grace' && now.hasGrace)) {
+    const before = now.stage;
+    now = await patiently(() => stageOf(context).then((next) => (next.stage === before ? undefined : next)));
+  }
+}
+
+/** Repeats until there is a result. Calls fail for a moment while the members take the new key and renew their links. */
+async function patiently<Result>(attempt: () => Promise<Result | undefined>): Promise<Result> {
+  let cause = '';
+  for (const endMs = performance.now() + STANDSTILL_MS_MAX; performance.now() < endMs; await delay(POLL_MS))
+    try {
+      const result = await attempt();
+      if (result !== undefined) return result;
+      cause = '';
+    } catch (error) {
+      if (!(error instanceof CallFailure)) throw error;
+      cause = ` (${error.message})`;
+    }
+  throw new CommandFailure(
+    EXIT_FAILED,
+    `the rotation makes no progress${cause}. Mend what \`synod health\` reports, and run the same command again`,
+  );
+}
+
+async function stageOf(context: OwnContext) {
+  try {
+    return await callService(context, SECRET_CALLS, 'stage', {});
+  } catch (error) {
+    const isUnknown = error instanceof CallFailure && error.status.code === STATUS.unimplemented;
+    throw isUnknown ? new CommandFailure(EXIT_FAILED, NOT_MANAGED) : error;
+  }
+}
+
+async function showStatus(context: OwnContext, file?: string): Promise<number> {
+  const { stage } = await stageOf(context);
+  const output = { stage, file, ...(await callService(context, SECRET_CALLS, 'list', {})) };
+  if (stage === undefined) return report(context, output, ['The secrets were never rotated.']);
+  const lists = Object.entries(HEADINGS).flatMap(([state, heading]) => {
+    const rows = output.secrets
+      .filter((one) => one.state === state)
+      .map(({ owner, remedy }) => [`  ${owner}`, remedy]);
+    return rows.length === 0 ? [] : ['', heading, ...alignedRows(rows)];
+  });
+  const next: Partial<Record<typeof stage, string>> = {
+    grace: 'Give the applications new credentials, and then run `synod secrets finish`.',
+    done: 'The rotation is finished. Take a backup: an older one would bring the old secrets back.',
+  };
+  return report(context, output, [
+    `The new cluster.key is at ${output.keyHolders.join(', ')}. Keep a copy elsewhere: new backups need it.`,
+    ...lists,
+    '',
+    ...output.troubles.map((trouble) => `The list may be incomplete: ${trouble}.`),
+    next[stage] ??
+      `The members are revoking the old credentials of ${stage}. If it lasts, see \`synod health\`.`,
+  ]);
+}
