@@ -18,6 +18,7 @@ export const EARLIER_RELEASES = {
   5: '2ced1a7d',
   6: 'e7df372e',
   7: '8e5453db',
+  8: 'c667c1f9',
 } as const;
 
 /**

@@ -16,6 +16,8 @@ export type Addresses = Readonly<Record<(typeof SERVED)[number], string>>;
 export interface Access {
   /** Holds the members' files with secrets. */
   readonly directory: string;
+  /** Stands in for root, and for PostgreSQL's role and database `postgres`. */
+  readonly user?: string;
   /** Of root, of PostgreSQL's role `postgres`, and of the znodes' access lists. */
   readonly password: string;
   /** Of the role `postgres`, if it has another. */

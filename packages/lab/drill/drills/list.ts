@@ -18,6 +18,7 @@ import { MISTAKE } from './mistake.ts';
 import { SCALE } from './scale.ts';
 import { SETTINGS } from './settings.ts';
 import { LOSE_EACH_SITE, LOSE_SITE, LOSE_SITE_OF_TWO } from './sites.ts';
+import { STOLEN_DISK } from './stolen-disk.ts';
 
 export const DRILLS: Readonly<Record<string, Drill>> = {
   replace: REPLACE_ALL,
@@ -42,6 +43,7 @@ export const DRILLS: Readonly<Record<string, Drill>> = {
   mistake: MISTAKE,
   settings: SETTINGS,
   certificates: CERTIFICATES,
+  'stolen-disk': STOLEN_DISK,
 };
 
 /** Three procedures on one cluster. */

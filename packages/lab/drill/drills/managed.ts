@@ -1,9 +1,10 @@
 /** The drills of docs/operate/cluster.md that found a cluster, and lose or add machines. */
 
 import { copyFileSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { until } from '@synod/network/test/until.ts';
+import type { Access } from '../../harness/everything-on.ts';
 import { STORES, STORES_OF_VERSION_5 } from '../../harness/stores/load.ts';
 import { DEAD_LETTERS } from '../../harness/stores/messages.ts';
 import type { Machine } from '../machine.ts';
@@ -115,15 +116,22 @@ export async function init(
   await joinFounder(site, operator);
   const copy = join(directory, FIRST_ADMIN_FILE);
   copyFileSync(on.adminFile, copy);
-  const variables = parseEnv(readFileSync(copy, 'utf8'));
-  site.access = {
-    directory,
+  site.access = accessIn(copy);
+  await site.startLoad(stores);
+}
+
+/** What a credentials file gives. */
+export function accessIn(file: string): Access {
+  const variables = parseEnv(readFileSync(file, 'utf8'));
+  const user = variables['SYNOD_USER']!;
+  return {
+    directory: dirname(file),
+    ...(user !== 'root' && { user }),
     password: variables['SYNOD_PASSWORD']!,
     postgresPassword: variables['PGPASSWORD']!,
     accessKey: { id: variables['AWS_ACCESS_KEY_ID']!, secret: variables['AWS_SECRET_ACCESS_KEY']! },
-    tls: { ca: copy },
+    tls: { ca: file },
   };
-  await site.startLoad(stores);
 }
 
 /** The others join at the same time, with the token that `synod init` has printed. */
@@ -135,7 +143,7 @@ async function joinFounder({ founders: [first, ...others] }: Site, operator: Ope
   await operator.follow(founding().block('admin.env'), { on: first });
 }
 
-async function joinEmpty(on: Machine, operator: Operator): Promise<void> {
+export async function joinEmpty(on: Machine, operator: Operator): Promise<void> {
   // The cluster tells it the protocol.
   delete on.settings['consensus'];
   const said = await operator.follow(new Section('cluster', 'Tokens').block('token create').slice(0, 1), {

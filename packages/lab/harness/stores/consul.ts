@@ -9,7 +9,7 @@ export const CONSUL_KEYS: Store = {
   open(at, access, space) {
     const web = new WebClient(at.consul, access);
     const prefix = `consul-${space}/`;
-    const headers = access.accessKey && { 'x-consul-token': `root:${access.password}` };
+    const headers = access.accessKey && { 'x-consul-token': `${access.user ?? 'root'}:${access.password}` };
     const send = (method: string, rest: string, body?: string) =>
       web.send(`${method} /v1/kv/${prefix}${rest}`, headers, body);
     const put = (name: string, value: string) => successful(send('PUT', name, value));

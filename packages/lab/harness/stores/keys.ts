@@ -34,7 +34,7 @@ export function etcdClientAt(at: Addresses, access: Access): EtcdClient {
     commandTimeoutMs: 10_000,
     keepaliveTimeMs: 10_000,
     keepaliveTimeoutMs: 10_000,
-    user: access.accessKey && { name: 'root', password: access.password },
+    user: access.accessKey && { name: access.user ?? 'root', password: access.password },
     tls: { authorities: ca, certificate: cert, key, isVerified: true, isDefault: false },
   });
 }

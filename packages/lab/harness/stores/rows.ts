@@ -28,8 +28,8 @@ export const ROWS: Store = {
 
 /** For libpq too. */
 export function postgresUrl(members: readonly Addresses[], access: Access): string {
-  const { tls, postgresPassword: password = access.password } = access;
+  const { tls, user = 'postgres', postgresPassword: password = access.password } = access;
   const own = tls?.cert ? `&sslcert=${tls.cert}&sslkey=${tls.key}` : '';
   const options = tls ? `?sslmode=verify-full&sslrootcert=${tls.ca}${own}` : '';
-  return `postgres://postgres:${password}@${members.map(({ postgres }) => postgres).join()}/postgres${options}`;
+  return `postgres://${user}:${password}@${members.map(({ postgres }) => postgres).join()}/${user}${options}`;
 }

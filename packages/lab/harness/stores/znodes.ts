@@ -21,7 +21,7 @@ export const ZNODES: Store = {
     const closed = client.closed().then(() => Promise.reject(new Error('the connection has ended')));
     closed.catch(() => {});
     const session = client.begin().then(() => {
-      const auth = Buffer.from(`root:${access.password}`);
+      const auth = Buffer.from(`${access.user ?? 'root'}:${access.password}`);
       client.send(OPCODE.auth, REQUESTS.auth, { type: 0, scheme: 'digest', auth }, AUTH_XID);
     });
     const ask = async <Request>(opcode: number, format: Format<Request>, request: Request, allowed = 0) => {
