@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { RPC } from '@synod/client/rpc.ts';
+import { TREE_ERROR } from '@synod/coordination/tree/tree-errors.ts';
 import { FILES } from '../../harness/stores/files.ts';
 import { etcdClientAt, KEYS } from '../../harness/stores/keys.ts';
 import type { Item, Store, StoreClient } from '../../harness/stores/store.ts';
@@ -62,7 +63,7 @@ export const MISTAKE: Drill = {
           killHalfWay(
             { site, operator, place },
             line,
-            async () => (await read(client).catch(() => [])).length > 0,
+            async () => (await read(client).catch(unlessNoZnode)).length > 0,
           ),
         );
         assert.match(said, new RegExp(`from the ${source}`));
@@ -147,4 +148,9 @@ function itemsOf(folder: string, count: number): Item[] {
     `${folder}item-${at}`,
     `${at},`.repeat(at < 8 ? 40_000 : 3),
   ]);
+}
+
+function unlessNoZnode(error: Error): Item[] {
+  if (!error.message.endsWith(`${TREE_ERROR.noNode}`)) throw error;
+  return [];
 }

@@ -51,7 +51,9 @@ export class S3Client extends WebClient {
   }
 
   async list(bucket: string, marker = ''): Promise<string[]> {
-    const keys = (await successful(this.send(`GET /${bucket}?marker=${marker}`, {}))).all('Key');
+    const keys = (await successful(this.send(`GET /${bucket}?marker=${encodeURIComponent(marker)}`, {}))).all(
+      'Key',
+    );
     return keys.length === 0 ? [] : [...keys, ...(await this.list(bucket, keys.at(-1)))];
   }
 
