@@ -129,6 +129,7 @@ const OPTIONS: OptionNames<ScheduleOptions> = {
 };
 const GRACE_MS = 60_000;
 const ATTEMPTS = 10;
+const CLOCK_LEAD_MS_MAX = 300_000;
 const RETRY_MS = 1_000;
 /** Check the clock at least this often, because it may be set. */
 const SLEEP_MS_MAX = 60_000;
@@ -320,7 +321,14 @@ export class Schedule implements AsyncDisposable {
   private async decideNext(since: string): Promise<boolean> {
     const { signal } = this.stopping;
     const decided = await this.decided();
-    const due = this.cron.nextRun(new Date(Math.max(Date.parse(decided), Date.parse(since))));
+    const from = new Date(Math.max(Date.parse(decided), Date.parse(since)));
+    // Only a person knows which clock is wrong. If it is ours, going back would repeat runs.
+    if (from.getTime() > this.clock.nowMs() + CLOCK_LEAD_MS_MAX)
+      this.warnings.tell(
+        `The schedule '${this.name}' waits until ${from.toISOString()}, because a clock is or was wrong. If this process has ` +
+          `the right time, delete the keys below ${ownPrefix('schedules', this.name)} and restart the processes.`,
+      );
+    const due = this.cron.nextRun(from);
     if (due === null) return false;
     while (!signal.aborted && this.clock.nowMs() < due.getTime())
       await this.clock.wait(Math.min(SLEEP_MS_MAX, due.getTime() - this.clock.nowMs()), signal);

@@ -8,7 +8,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { StubServer } from '@synod/client/test/stub-server.ts';
 import { untilReading } from '@synod/network/test/until.ts';
 import { InvalidError } from '../src/index.ts';
-import { connected, emptied } from './cluster.ts';
+import { connected, emptied, place } from './cluster.ts';
 import { FleetClock } from './fleet-clock.ts';
 import { Wire } from './wire.ts';
 
@@ -298,4 +298,15 @@ test('schedule: warns if the user may no longer write its keys', async (context)
   await using _schedule = await synod.schedule('* * * * *', () => undefined, { name: 'denied' });
   const [{ message }] = (await warned) as [Error];
   assert.match(message, /^The schedule 'denied' cannot go on: permission denied/);
+});
+
+test('schedule: warns if a clock that was ahead has used up the next runs', async (context) => {
+  const synod = await connected(context, { endpoints: (await place(context)).endpoints });
+  await synod.put('schedules/ahead/decided', '2040-01-01T00:00:00.000Z');
+  const warned = once(process, 'warning');
+  await using _schedule = await synod.schedule('* * * * *', () => undefined, {
+    name: 'ahead',
+    clock: new FleetClock(),
+  });
+  assert.match((await warned)[0].message, /waits until 2040.*delete the keys below schedules\/ahead\//);
 });
