@@ -79,7 +79,11 @@ async function write(order: BackupOrder, begun: BegunBackup, lock: RepositoryLoc
   try {
     const last = await lastBackup(repository, earlierIds, begun.clusterId);
     if (last !== undefined) await known.learn(repository, last, sizes);
-    for (const head of heads) parts.push(await copier.copy(head));
+    for (const head of heads) {
+      // A restore can then do without a lost pack by leaving one capability out.
+      if (head.capability !== parts.at(-1)?.capability) await packs.flush();
+      parts.push(await copier.copy(head));
+    }
     await packs.flush();
     const [broken] = repository.brokenPacks(packs, await repository.packSizes());
     if (broken !== undefined) throw new BackupProblem(`${broken.message}. Try again`);
