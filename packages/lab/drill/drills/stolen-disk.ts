@@ -80,7 +80,8 @@ async function initWithApplication(site: Site, operator: Operator): Promise<void
       "synod role grant-permission shop readwrite --prefix '//'",
       'synod user add shop --no-password',
       'synod user grant-role shop shop',
-      'synod user credentials shop',
+      // The file after the rotation must get this generation by itself.
+      'synod user credentials shop --password-generation 20',
     ],
     { on },
   );
