@@ -1,5 +1,6 @@
 /** Access lists of znodes: whether they are valid, and what they permit. Nothing is inherited from a parent. */
-import { type ByteReader, type ByteWriter, MalformedBytes } from '@synod/consensus';
+import type { ByteReader, ByteWriter } from '@synod/consensus';
+import { MalformedBytes } from '@synod/consensus/bytes/malformed.ts';
 import { type Acl, type AclEntry, OPEN_ACL, type ZkIdentity } from './znode.ts';
 
 /** The cluster version from which access lists may have the scheme `sasl`. */

@@ -71,6 +71,25 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     assert.ok(bytes > 0 && bytes < SCRIPT_BYTES_MAX);
   });
 
+  test('an undo shows its changes, and then brings a deleted key back', async () => {
+    await shown.synod.put('undone/a', 'old');
+    const { revision } = (await shown.synod.get('undone/a'))!;
+    await shown.synod.delete('undone/a');
+    await openKey('undone/a');
+    await button('Undo…').click();
+    await page.getByLabel('Back to').fill('yesterday 9:00');
+    await button('Show the changes').click();
+    await see('The history does not have that moment');
+    await page.getByLabel('Back to').fill(`${revision}`);
+    await button('Show the changes').click();
+    await seeRow(/create.*undone\/a/);
+    await button('Make these changes').click();
+    await confirm('Close');
+    assert.equal(await stored('undone/a'), 'old');
+    await shown.synod.delete('undone/a');
+    await page.goto('about:blank');
+  });
+
   test('the keyboard alone leads through the tree to an edit', async () => {
     await open('keys');
     await button('config/').press('ArrowRight');

@@ -25,7 +25,10 @@ export interface CapabilityClient {
 
 const NODE_EXISTS = -110;
 
-async function inSession(member: TestMember, work: (client: FrameClient) => Promise<void>): Promise<void> {
+export async function inSession(
+  member: TestMember,
+  work: (client: FrameClient) => Promise<void>,
+): Promise<void> {
   const client = new FrameClient(zookeeperPort(member));
   const closed = client.closed().then(() => assert.fail('the member closed the connection'));
   await Promise.race([client.begin().then(() => work(client)), closed]).finally(() =>

@@ -1,4 +1,5 @@
 /** `synod undo` and the dashboard's undo, against a member in this process. */
+
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -6,12 +7,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
+import { OPCODE } from '../../src/capabilities/zookeeper/records/opcodes.ts';
+import { REQUESTS } from '../../src/capabilities/zookeeper/records/records.ts';
 import { runClientCommand } from '../../src/cli/run-client-command.ts';
 import { undoMomentOf } from '../../src/services/undo/undo-moment.ts';
 import { endpointOf } from '../backup/test-backups.ts';
 import { DoorClient } from '../capabilities/files/door-client.ts';
 import { SETTINGS as FILES, untilOutcome } from '../capabilities/files/served-doors.ts';
+import { TEST_SETTINGS } from '../capabilities/zookeeper/served-cluster.ts';
 import { RecordedTerminal, run } from '../cli/client/recorded-terminal.ts';
+import { inSession } from '../contract/capability-clients.ts';
 import { DashboardClient, SETTINGS } from '../dashboard/dashboard-client.ts';
 import { TestCluster } from '../member/test-cluster.ts';
 import {
@@ -22,7 +27,10 @@ import {
   through,
 } from '../namespaces/test-namespaces.ts';
 
-const cluster = await TestCluster.started({ after }, { size: 1, files: FILES, dashboard: SETTINGS });
+const cluster = await TestCluster.started(
+  { after },
+  { size: 1, files: FILES, zookeeper: TEST_SETTINGS, dashboard: SETTINGS },
+);
 const member = cluster.members[0]!;
 const page = new DashboardClient(member);
 const synod = page.synod.bind(page);
@@ -143,6 +151,21 @@ test('U2 the dashboard makes the changes of its preview, and leaves what was wri
   assert.equal(await keys('e/'), 'e/1 old e/2 raced');
   assert.equal(await page.status('keysUndoPreview', { ...request, at: 'soon' }), 400);
 });
+
+test('U6 a znode comes back with its ACL, which also binds a visitor of the dashboard', () =>
+  inSession(member, async (client) => {
+    const path = '/private';
+    const acl = [{ scheme: 'digest', id: 'ann:hash', permissions: 31 }];
+    await client.ask(OPCODE.create, REQUESTS.create, { path, data: null, acl, flags: 0 });
+    const { id } = JSON.parse(await synod(`backup create ${target} -w json`));
+    const at = await markedTime(`znodes ${path}`);
+    for (const source of [`--at ${at}`, `--from ${target} --backup ${id}`]) {
+      await client.ask(OPCODE.delete, REQUESTS.version, { path, version: -1 });
+      assert.equal(await page.status('znodesUndoPreview', { path, at, digest: '' }), 403);
+      assert.match(await synod(`undo znodes ${path} ${source} --yes`), /Made 1 of 1/);
+      assert.equal(await page.status('znode', { path, digest: '' }), 403);
+    }
+  }));
 
 test('U6 a user undoes only keys that it may read and write, and a tenant reaches no other namespace', async () => {
   const tenant = through(member, await createNamespace(cluster, 'tenant'));
