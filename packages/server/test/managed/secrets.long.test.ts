@@ -113,6 +113,7 @@ test(
     );
     assert.deepEqual([await acceptedOf(privileged), await acceptedOf(applications)], [0, 2]);
     assert.match((await m1.attempt('health')).stdout, /rotation of secrets is unfinished/);
+    assert.match(await m1.refusal('secrets status', shop), /needs the root role/);
     assert.match(await m1.refusal('authority rotate'), /unfinished/);
     assert.doesNotMatch(await m1.synod('token list'), /\dT\d/);
     assert.ok(await hasSession());
