@@ -3,8 +3,6 @@ import type { FailureOf, KeySpan, Revision } from '../state/values.ts';
 
 export type AuthCommand = { readonly module: 'auth' } & (
   | { readonly kind: 'enable' | 'disable' }
-  /** Ends every token, and the streams that were opened with one. */
-  | { readonly kind: 'signOutAll' }
   /**
    * The password was correct at `authRevision`. Makes the user's token known to every member. The full token ends
    * with the log index of this command.

@@ -17,7 +17,7 @@ export const authModule: StateModule<AuthCommand, AuthResult, AuthState> = {
   name: 'auth',
   tables: [{ number: TABLE.auth, inNewCluster: 'kept' }],
   tags: [AUTH_TAG],
-  newerCommands: { replacePermissions: 2, replaceRoles: 2, signOutAll: 9 },
+  newerCommands: { replacePermissions: 2, replaceRoles: 2 },
   write: writeAuthCommand,
   read: readAuthCommand,
   spaceOf: () => 0,
@@ -41,7 +41,6 @@ const KIND = {
   revokePermission: 12,
   replacePermissions: 13,
   replaceRoles: 14,
-  signOutAll: 15,
 } as const satisfies Record<AuthCommand['kind'], number>;
 
 const PERMISSIONS = listOf({ write: writePermission, read: readPermission });
@@ -52,7 +51,6 @@ function writeAuthCommand(writer: ByteWriter, command: AuthCommand): void {
   switch (command.kind) {
     case 'enable':
     case 'disable':
-    case 'signOutAll':
       return;
     case 'signIn':
       writeText(writer, command.user);
@@ -109,8 +107,6 @@ function readAuthCommand(reader: ByteReader): AuthCommand {
       return { module, kind: 'enable' };
     case KIND.disable:
       return { module, kind: 'disable' };
-    case KIND.signOutAll:
-      return { module, kind: 'signOutAll' };
     case KIND.signIn: {
       const user = readText(reader);
       const authRevision = reader.varint();

@@ -96,6 +96,13 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
     this.raiseRevision();
   }
 
+  /** Ends every token, and the streams that were opened with one. Only inside a command. */
+  signOutAll(): void {
+    this.changed({ kind: 'allSignedOut' });
+    for (const tell of this.atAllSignedOut) tell();
+    this.raiseRevision();
+  }
+
   /** `logIndex`: of the command's entry. */
   private change(command: AuthCommand, logIndex: number): Outcome {
     switch (command.kind) {
@@ -103,10 +110,6 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
         return this.enable();
       case 'disable':
         return this.disable();
-      case 'signOutAll':
-        this.changed({ kind: 'allSignedOut' });
-        for (const tell of this.atAllSignedOut) tell();
-        return this.raiseRevision();
       case 'signIn':
         return this.signIn(command, logIndex);
       case 'addUser':

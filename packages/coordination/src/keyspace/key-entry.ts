@@ -7,10 +7,9 @@
  *     revision 9, sub 0, version 0 (a tombstone)      past: [5, 0, 1,  7, 1, 2]
  *                                                            revision, sub, version of each, oldest first
  */
-
-import { latin1Decode } from '@synod/consensus';
-import { type Key, key as toKey } from '../state/values.ts';
+import type { Key } from '../state/values.ts';
 import { type CellAddress, type CellPage, type Cells, cellOf } from './cells.ts';
+import { type PackedKey, unpackKey } from './packed-key.ts';
 
 /** An entry begins with three numbers. */
 const REVISION = 0;
@@ -218,54 +217,4 @@ export class KeyEntry {
     }
     return low - 1;
   }
-}
-
-function wordCountOf(keyBytes: number): number {
-  return 1 + ((keyBytes + 3) >>> 2);
-}
-
-/**
- * A key as 32-bit words: its length, then its bytes, big-endian and filled with zeros. Such words compare as the bytes do.
- * Holds one key at a time, so that a lookup allocates nothing.
- */
-export class PackedKey {
-  private words = new Uint32Array(16);
-  wordCount = 1;
-  hash = 0;
-
-  set(key: Key): void {
-    this.wordCount = wordCountOf(key.length);
-    if (this.words.length < this.wordCount) this.words = new Uint32Array(2 * this.wordCount);
-    this.words[0] = key.length;
-    let hash = key.length;
-    for (let at = 0; at < key.length; ) {
-      let word = 0;
-      do word = (word << 8) | (at < key.length ? key.charCodeAt(at) : 0);
-      while (++at % 4 !== 0);
-      this.words[at >>> 2] = word;
-      hash = Math.imul(hash ^ word ^ (word >>> 16), 0x9e3779b1);
-      hash ^= hash >>> 15;
-    }
-    this.hash = hash;
-  }
-
-  /** Negative if this key comes before the one that begins at `words[start]`, and 0 if they are equal. */
-  compare(words: Uint32Array, start: number): number {
-    const own = this.words;
-    const shared = Math.min(this.wordCount, wordCountOf(words[start]!));
-    for (let at = 1; at < shared; at++)
-      if (own[at] !== words[start + at]) return own[at]! < words[start + at]! ? -1 : 1;
-    return own[0]! - words[start]!;
-  }
-
-  copyTo(words: Uint32Array, start: number): void {
-    for (let at = 0; at < this.wordCount; at++) words[start + at] = this.words[at]!;
-  }
-}
-
-export function unpackKey(words: Uint32Array, start: number): Key {
-  const bytes = new Uint8Array(words[start]!);
-  for (let at = 0; at < bytes.length; at++)
-    bytes[at] = words[start + 1 + (at >>> 2)]! >>> (24 - 8 * (at % 4));
-  return toKey(latin1Decode(bytes));
 }

@@ -9,7 +9,8 @@
 import { assert } from '@synod/consensus';
 import { ALL_AFTER, type Key, type KeySpan } from '../state/values.ts';
 import { type CellAddress, Cells, NO_ADDRESS } from './cells.ts';
-import { type ChangePlace, compareWithEntry, KeyEntry, PackedKey } from './key-entry.ts';
+import { type ChangePlace, compareWithEntry, KeyEntry } from './key-entry.ts';
+import { PackedKey } from './packed-key.ts';
 
 const BLOCK_ENTRIES_MAX = 128;
 const CACHE_SLOTS_A_KEY_MIN = 2;

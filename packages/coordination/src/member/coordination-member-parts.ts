@@ -63,6 +63,8 @@ export interface CoordinationMemberParts {
   readonly time?: ClusterTime;
   /** Those of group 0, if this is another group. */
   readonly voterReports?: VoterReports;
+  /** The version of group 0, if this is another group. A group that ran ahead would keep its hosts from going back to their release. */
+  readonly versionMax?: () => number;
   readonly otherGroups?: OtherGroups;
   /** Observers prefer a parent in their own zone. */
   readonly zone?: string | undefined;

@@ -526,7 +526,7 @@ export class CoordinationMember implements OutputReceivers {
       replica,
       calls: this.calls,
       reaches: (peer) => this.parts.isLinkedInTree?.(peer) || this.isLinked(peer),
-      observersVersion: () => this.observers?.registrar?.version,
+      versionMax: this.parts.versionMax ?? (() => this.observers?.registrar?.version),
       roundTicks: electionTimeoutTicks,
       submit: this.submitAsMember,
       admitted: (peer) => this.parts.agreedTransport.release(peer),

@@ -27,8 +27,8 @@ export interface VersionAgreementParts {
   readonly calls: Pick<PeerCalls, 'call' | 'serve'>;
   /** Whether there is a link to a peer. */
   readonly reaches: (peer: MemberId) => boolean;
-  /** At the leader: the latest version that all present observers understand (O8). Undefined: there are none. */
-  readonly observersVersion?: () => number | undefined;
+  /** At the leader: the latest version that all present observers understand (O8), or in another group that of group 0. */
+  readonly versionMax?: () => number | undefined;
   /** The time between two rounds of questions. */
   readonly roundTicks: number;
   readonly submit: (command: RaiseVersionCommand, done: () => void) => void;
@@ -94,7 +94,7 @@ export class VersionAgreement {
     for (const peer of peers) this.ask(peer);
     const agreed = Math.min(
       machine.modules.version,
-      this.parts.observersVersion?.() ?? machine.modules.version,
+      this.parts.versionMax?.() ?? machine.modules.version,
       ...peers.map((peer) => this.versions.get(peer) ?? FIRST_VERSION),
     );
     if (agreed > machine.clusterVersion) this.raise(agreed);

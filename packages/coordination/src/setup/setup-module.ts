@@ -91,6 +91,7 @@ export type SetupCommand = { readonly module: 'setup' } & (
     }
   /** A generation only rises. It outlasts its user, as the user's database role does. */
   | { readonly kind: 'raisePasswordGeneration'; readonly user: string; readonly generation: number }
+  | { readonly kind: 'signOutAll' }
   | { readonly kind: 'addToken'; readonly token: StoredToken }
   /** Also deletes the users of its agents. */
   | { readonly kind: 'revokeToken'; readonly id: string }
@@ -159,13 +160,18 @@ export const setupModule: StateModule<SetupCommand, SetupResult, SetupState> = {
     expireToken: [245, { id: LATIN1, expiresMs: COUNT }],
     rotateSecrets: [252, { setup: SETUP, rotation: ROTATION, rootKey: optional(ACCESS_KEY) }],
     raisePasswordGeneration: [253, { user: TEXT, generation: COUNT }],
+    signOutAll: [254, {}],
   }),
   tables: [
     { number: SETUP_TABLE, inNewCluster: 'kept' },
     { number: TOKENS_TABLE, inNewCluster: 'kept' },
   ],
   since: 6,
-  newerCommands: { rotateSecrets: ROTATION_VERSION, raisePasswordGeneration: ROTATION_VERSION },
+  newerCommands: {
+    rotateSecrets: ROTATION_VERSION,
+    raisePasswordGeneration: ROTATION_VERSION,
+    signOutAll: ROTATION_VERSION,
+  },
   // A full store must still take a higher quota, and a member with a larger disk.
   spaceOf: () => 0,
   changesKeys: () => false,
@@ -252,6 +258,9 @@ export class SetupState implements ModuleState<SetupCommand, SetupResult> {
           GENERATION_ROW.encode(command.generation),
         );
         return true;
+      case 'signOutAll':
+        auth.signOutAll();
+        return true;
       case 'addToken': {
         const { id, role } = command.token;
         if (this.token(id) !== undefined) return false;
@@ -282,7 +291,7 @@ export class SetupState implements ModuleState<SetupCommand, SetupResult> {
     for (const { id, user } of [...keys.byId.values()])
       if (auth.hasRootRole(user)) keys.apply(entry, { module: 'accessKeys', kind: 'deleteAccessKey', id });
     keys.apply(entry, { module: 'accessKeys', kind: 'addAccessKey', key });
-    auth.apply(entry, { module: 'auth', kind: 'signOutAll' });
+    auth.signOutAll();
   }
 
   private keep(token: StoredToken): void {

@@ -24,3 +24,24 @@ test('S9 a follower can ask for votes right after the first raise of the cluster
   machine.clusterVersion = 3;
   assert.ok(agreement.admits(peer));
 });
+
+test('S9 a group whose hosts are upgraded waits for the version of group 0', () => {
+  const self = memberId('a');
+  const membership = { voters: [self], outgoingVoters: [], learners: [] };
+  const raised: number[] = [];
+  let versionMax = 8;
+  const agreement = new VersionAgreement({
+    self,
+    machine: { clusterVersion: 8, modules: { version: 9 } },
+    replica: { status: () => ({ role: 'leader', membership }) },
+    calls: { serve: () => {} },
+    versionMax: () => versionMax,
+    roundTicks: 1,
+    submit: ({ version }: { version: number }) => raised.push(version),
+  } as unknown as VersionAgreementParts);
+  agreement.tick();
+  assert.equal(raised.length, 0);
+  versionMax = 9;
+  agreement.tick();
+  assert.deepEqual(raised, [9]);
+});

@@ -124,7 +124,6 @@ const auth = {
   signIn: (d) => ({ ...account(d), authRevision: d.authRevision, token: d.name() }),
   grantPermission: (d) => ({ ...account(d), permission: permission(d) }),
   revokePermission: account,
-  signOutAll: account,
   replacePermissions: (d) => ({ ...account(d), permissions: d.some(() => permission(d)) }),
   replaceRoles: (d) => ({ ...account(d), roles: d.some(() => account(d).role) }),
 };
@@ -393,6 +392,7 @@ const setup = {
     rootKey: d.maybe(accessKeys.addAccessKey(d).key),
   }),
   raisePasswordGeneration: (d) => ({ user: account(d).user, generation: d.below(4) }),
+  signOutAll: () => ({}),
   revokeToken: (d) => ({ id: d.name() }),
   expireToken: (d) => ({ id: d.name(), expiresMs: d.nowMs }),
 };

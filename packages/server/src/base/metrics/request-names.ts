@@ -17,7 +17,6 @@ const LEASES: Readonly<Record<LeaseCommand['kind'], string>> = {
 const AUTH: Readonly<Record<AuthCommand['kind'], string>> = {
   enable: 'AuthEnable',
   disable: 'AuthDisable',
-  signOutAll: 'AuthSignOutAll',
   signIn: 'Authenticate',
   addUser: 'AuthUserAdd',
   changePassword: 'AuthUserChangePassword',

@@ -66,6 +66,7 @@ export async function openStateGroup(
     transport,
     agreedTransport,
     voterReports,
+    versionMax: () => around.cluster.machine.clusterVersion,
     admitToDisk: (bytes) => around.disk.admit(name, bytes, true),
     autoCompaction: undefined,
     corruptionChecks: NO_CORRUPTION_CHECKS,

@@ -1,8 +1,10 @@
 /** What the users of one group, the cluster's or a namespace's, have from before a rotation of secrets. Rejects with OwnCallError. */
+
 import { MEMBER_CALLER } from '@synod/coordination';
 import { type AccessKey, accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import { setupModule } from '@synod/coordination/setup/setup-module.ts';
 import type { Passphrases } from '../../host/member-config.ts';
 import { answered } from '../../host/own-calls.ts';
 import { read, submit } from '../../host/service-calls.ts';
@@ -45,5 +47,5 @@ export async function revokeKeys(service: CoordinationService, keys: readonly Ac
 }
 
 export async function signOutAll(service: CoordinationService): Promise<void> {
-  answered(await submit(service, authModule, { module: 'auth', kind: 'signOutAll' }, MEMBER_CALLER));
+  answered(await submit(service, setupModule, { module: 'setup', kind: 'signOutAll' }, MEMBER_CALLER));
 }
