@@ -8,7 +8,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { StubServer } from '@synod/client/test/stub-server.ts';
 import { untilReading } from '@synod/network/test/until.ts';
 import { InvalidError } from '../src/index.ts';
-import { connected, emptied, place } from './cluster.ts';
+import { connected, emptied } from './cluster.ts';
 import { FleetClock } from './fleet-clock.ts';
 import { Wire } from './wire.ts';
 
@@ -301,7 +301,7 @@ test('schedule: warns if the user may no longer write its keys', async (context)
 });
 
 test('schedule: warns if a clock that was ahead has used up the next runs', async (context) => {
-  const synod = await connected(context, { endpoints: (await place(context)).endpoints });
+  const { synod } = await emptied(context);
   await synod.put('schedules/ahead/decided', '2040-01-01T00:00:00.000Z');
   const warned = once(process, 'warning');
   await using _schedule = await synod.schedule('* * * * *', () => undefined, {

@@ -206,10 +206,22 @@ test('a target opens only with its own key, or with none if it has none', async 
   const description = join(plain.directory, 'repository.json');
   writeFileSync(description, readFileSync(description, 'utf8').replace('"version":1', '"version":2'));
   await assert.rejects(open(plain), /version 2, which needs a newer Synod/);
-  truncateSync(description, 9);
-  await assert.rejects(open(plain), /repository.json is damaged/);
-  rmSync(description);
-  await assert.rejects(open(plain), /repository.json is missing/);
+});
+
+test('the backups open without repository.json, and the next backup writes it again', async (t) => {
+  for (const keys of [[], [KEY]])
+    for (const harm of [rmSync, truncateSync]) {
+      const { create, directory } = await newRepository(t, keys);
+      const first = await create([runOf(noise(1, 9))]);
+      const path = join(directory, 'repository.json');
+      const text = readFileSync(path, 'utf8');
+      harm(path);
+      await assert.rejects(newRepository(t, [`${KEY}!`], directory), /is not encrypted|give its key file/);
+      const again = await newRepository(t, keys, directory);
+      await again.has(first, noise(1, 9));
+      await again.create([]);
+      assert.equal(readFileSync(path, 'utf8'), text);
+    }
 });
 
 test('B4 a backup that fails leaves the target as it was', async (t) => {
@@ -326,6 +338,7 @@ test('after a new key, each backup opens with its own key, and pruning spares th
   const both = await newRepository(t, [next, KEY], old.directory);
   const [second, third] = [await both.create([runOf(data)]), await both.create([runOf(noise(2, 1000))])];
   await assert.rejects(old.repository.manifest(await old.repository.find('')), /has another key/);
+  await assert.rejects(old.create([]), /key file is outdated/);
   const { repository, has } = await newRepository(t, [next], old.directory);
   assert.deepEqual((await listBackups(repository)).locked, [first.id]);
   assert.ok((await prune(repository, [third.id])).freedBytes > 1000);

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { persistently, until } from '@synod/network/test/until.ts';
 import type { Host } from '../../src/host/host.ts';
+import { EMPTY_TARGET } from '../../src/services/backup/backup-problem.ts';
 import { backupFindings } from '../../src/services/backup/taking/backup-findings.ts';
 import type { BackupEvent } from '../../src/services/backup/taking/backup-history.ts';
 import { expectationsOf, isDue } from '../../src/services/backup/taking/backup-schedule.ts';
@@ -52,6 +53,12 @@ test('a missing backup is looked for until it is back, or a backup by hand takes
     lastCheck: { damaged: [] },
   });
   assert.deepEqual(expectationsOf(events.slice(0, 1), '/t', 'm1').expectedIds, []);
+  const report = { troubles: [] };
+  for (const newest of [
+    { bytes: 0, problem: EMPTY_TARGET },
+    { member: 'm2', report },
+  ])
+    assert.equal(expectationsOf([event(2, newest), event(1, { report })], '/t', 'm3').mayCreate, false);
 });
 
 test('health warns of no backup, an overdue one, and a failed schedule', () => {

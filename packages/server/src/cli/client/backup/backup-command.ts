@@ -41,6 +41,8 @@ export async function withRepository(
     );
     terminal.giveWay();
     const repository = await BackupRepository.open(openTarget(address, environment), passphrases, options);
+    if (repository.lostDescription)
+      terminal.error(`Warning: ${repository.lostDescription.message}. The next backup writes it again.\n`);
     const warning = await repository.keyWarning();
     if (warning !== undefined) terminal.error(`Warning: ${warning}\n`);
     return await work(repository, progressOn(terminal));

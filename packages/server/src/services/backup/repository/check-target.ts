@@ -1,4 +1,5 @@
 /** Finds out, at a bounded cost, whether the backups in a target can still be restored. It runs after each scheduled backup. */
+import { BackupProblem } from '../backup-problem.ts';
 import { CHECKED_BACKUPS_MAX, REREAD_BYTES_MIN } from './limits.ts';
 import { type BackupRepository, DamagedFile, LockedBackup, packPath } from './repository.ts';
 import { verifyBackup } from './verify-backup.ts';
@@ -47,7 +48,9 @@ export async function checkTarget(
     if (found.length > 0) harms.set(one, found);
   }
   // Somebody may have pruned a backup meanwhile.
-  const kept = new Set([...(await repository.ids()), id]);
+  const kept = new Set(await repository.ids());
+  if (!kept.has(id))
+    throw new BackupProblem(`${id} has vanished from ${repository.target.address}. Check the mount`);
   const lasting = [...harms].flatMap(([one, found]) => (kept.has(one) ? [found] : []));
   const cause = lasting.at(-1)?.[0]?.message;
   const paths = new Set(lasting.flat().map(({ path }) => path));

@@ -41,6 +41,8 @@ export interface BackupProgress {
 /** Leaves the earlier backups as they were if it fails. */
 export async function createBackup(order: BackupOrder): Promise<BackupSummary> {
   const { repository, member, allowsGaps, interrupted } = order;
+  // A backup by hand with another key must not stop the schedule.
+  if (!order.isScheduled) repository.requireNewestKey();
   for (let isAgain = false; !(await member.prepare({ isAgain })).isReady; isAgain = true) {
     interrupted.throwIfAborted();
     order.progress({ doing: 'waiting for the member to prepare', share: 0, bytes: 0, writtenBytes: 0 });

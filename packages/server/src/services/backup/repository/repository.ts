@@ -35,7 +35,9 @@ export class BackupRepository {
   readonly seal: BackupSeal;
   /** For reading. The seal that has fitted last comes first. */
   readonly seals: BackupSeal[];
-  private readonly firstKeyName: string;
+  /** Why `repository.json` could not be read. The next backup writes it again. */
+  lostDescription: DamagedFile | undefined;
+  private readonly keyCheck: string | null;
   /** As they were listed last. */
   private labels: readonly BackupLabel[] = [];
 
@@ -43,7 +45,7 @@ export class BackupRepository {
     this.target = target;
     this.seals = keyCheck === null ? [new BackupSeal(undefined)] : seals;
     this.seal = this.seals[0]!;
-    this.firstKeyName = keyNameOf(keyCheck);
+    this.keyCheck = keyCheck;
   }
 
   /** New backups get the first passphrase. One passphrase must fit the target, so that a wrong key file is noticed. */
@@ -55,29 +57,55 @@ export class BackupRepository {
     const { address } = target;
     const seals = passphrases.map((passphrase) => new BackupSeal(passphrase));
     const text = await target.read(DESCRIPTION);
-    const keyCheck = text === undefined ? (seals[0]?.keyCheck ?? null) : keyCheckIn(target, text);
+    const described = text && keyCheckIn(target, text);
+    const isLost = described === undefined && (await new BackupRepository(target, [], null).ids()).length > 0;
+    const isNew = described === undefined && !isLost;
+    if (isNew && !creates) throw new EmptyTarget(`${address} has no backups`);
+    if (isNew && text !== undefined)
+      throw new DamagedFile(
+        target,
+        DESCRIPTION,
+        'is damaged, or is not a file of Synod. Remove it, or use another target',
+      );
+    let keyCheck = isNew ? (seals[0]?.keyCheck ?? null) : described;
+    if (keyCheck === undefined) keyCheck = await BackupRepository.findKeyCheck(target, seals);
     if (keyCheck === null && seals.length > 0 && !mayBePlain)
       throw new BackupProblem(`${address} is not encrypted. Leave the key file out, or use a new target`);
     if (keyCheck !== null && seals.length === 0)
       throw new BackupProblem(`${address} is encrypted. Give its key file with ${keyFlag}`);
     const repository = new BackupRepository(target, seals, keyCheck);
     const labels = await repository.listLabels();
-    if (text === undefined) {
-      if (labels.length > 0) throw new DamagedFile(target, DESCRIPTION, 'is missing');
-      if (!creates) throw new EmptyTarget(`${address} has no backups`);
+    if (isLost)
+      repository.lostDescription = new DamagedFile(target, DESCRIPTION, text ? 'is damaged' : 'is missing');
+    if (isNew) {
       if (repository.seal.isPublic)
         throw new BackupProblem(
           `the key in ${keyFlag} is public. Create a secret key with \`openssl rand -hex 32\``,
         );
-      await target.write(
-        DESCRIPTION,
-        Buffer.from(`${JSON.stringify({ format: FORMAT, version: VERSION, keyCheck })}\n`),
-      );
+      await repository.describe();
     }
-    const keyNames = [repository.firstKeyName, ...labels.map(({ keyName }) => keyName)];
+    const keyNames = [keyNameOf(keyCheck), ...labels.map(({ keyName }) => keyName)];
     if (keyNames.some((name) => repository.sealNamed(name))) return repository;
     throw new BackupProblem(
-      `the key file does not fit ${address}. Add the line of the target's key to the file, or use a new target`,
+      `the key file does not fit ${address}. Give the key file with which its backups were taken. After a rotation, that is the newest cluster.key`,
+    );
+  }
+
+  /** Finds the target's key by the manifests that it opens. */
+  private static async findKeyCheck(
+    target: BackupTarget,
+    seals: readonly BackupSeal[],
+  ): Promise<string | null> {
+    const plain = new BackupRepository(target, [], null);
+    for (const path of (await plain.ids()).map(manifestPath)) {
+      const stored = await target.read(path);
+      const seal = [...seals, plain.seal].find((one) => stored && one.open(stored, path, 0));
+      if (seal !== undefined) return seal.keyCheck ?? null;
+    }
+    throw new DamagedFile(
+      target,
+      DESCRIPTION,
+      'is missing or damaged, and no backup opens. If the target is encrypted, give its key file',
     );
   }
 
@@ -88,6 +116,7 @@ export class BackupRepository {
 
   /** Gives the number for a new backup, and the backups whose chunks it can share, newest first. Labels the backups of earlier releases. */
   async prepareBackup(): Promise<{ number: number; earlierIds: string[] }> {
+    if (this.lostDescription) await this.describe();
     const labels = await this.listLabels();
     let number = 0;
     for (const label of labels)
@@ -95,6 +124,15 @@ export class BackupRepository {
       else await this.target.write(labelPath({ ...label, number: ++number }), new Uint8Array());
     const earlier = labels.filter(({ keyName }) => keyName === this.seal.keyName);
     return { number: number + 1, earlierIds: earlier.map(({ id }) => id).reverse() };
+  }
+
+  /** A key is often replaced because it has leaked. @throws BackupProblem if the newest backup has a key that was not given */
+  requireNewestKey(): void {
+    const newest = this.labels.at(-1);
+    if (newest !== undefined && this.sealNamed(newest.keyName) === undefined)
+      throw new BackupProblem(
+        `the key file is outdated: the backup ${newest.id} has a newer key. Give the current key file, or use a new target`,
+      );
   }
 
   /** Says what to do if the target has backups that anybody can decrypt. */
@@ -195,11 +233,16 @@ export class BackupRepository {
     }
   }
 
+  private describe(): Promise<void> {
+    const description = { format: FORMAT, version: VERSION, keyCheck: this.keyCheck };
+    return this.target.write(DESCRIPTION, Buffer.from(`${JSON.stringify(description)}\n`));
+  }
+
   private async listLabels(): Promise<readonly BackupLabel[]> {
     const files = await this.target.list('backups');
     this.labels = labelsOf(
       files.map(({ name }) => name),
-      this.firstKeyName,
+      keyNameOf(this.keyCheck),
     );
     return this.labels;
   }
@@ -235,18 +278,18 @@ export class BackupRepository {
   }
 }
 
-/** Null: the repository is not encrypted. */
-function keyCheckIn(target: BackupTarget, text: Buffer): string | null {
+/** Null: the repository is not encrypted. Undefined: the text is damaged. */
+function keyCheckIn(target: BackupTarget, text: Buffer): string | null | undefined {
   let description: Record<string, unknown> = {};
   try {
     description = { ...JSON.parse(text.toString()) };
   } catch {
-    // It is reported below.
+    return undefined;
   }
   const { format, version, keyCheck } = description;
   if (format === FORMAT && typeof version === 'number' && version > VERSION)
     throw new DamagedFile(target, DESCRIPTION, `is of version ${version}, which needs a newer Synod`);
   if (format !== FORMAT || version !== VERSION || (keyCheck !== null && typeof keyCheck !== 'string'))
-    throw new DamagedFile(target, DESCRIPTION, 'is damaged');
+    return undefined;
   return keyCheck;
 }

@@ -1,7 +1,9 @@
 /** What `synod health` says about backups. */
+
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import { type HealthFinding, warning } from '../../../host/health.ts';
 import type { BackupSettings } from '../../../host/member-config.ts';
+import { shellWord } from '../../../terminal/process/help-layout.ts';
 import { ageOfBackupMs, type BackupEvent, lastWhole } from './backup-history.ts';
 
 export function backupFindings(
@@ -20,12 +22,12 @@ export function backupFindings(
       ),
     );
   const reported = events.find(({ report, target }) => report && target === schedule?.target);
-  if (reported !== undefined) findings.push(...targetFindings(reported));
+  if (reported !== undefined) findings.push(...targetFindings(reported, schedule?.keyFile));
   const last = lastWhole(events);
   const remedy =
     schedule === undefined
       ? `Run \`synod backup create TARGET\`, or ${isManaged ? '`synod config set backup-target TARGET`' : 'start the members with `--backup-target`'}.`
-      : 'Give every member the same `--backup-target`, and see the log of the leader.';
+      : `Wait for a backup that is running, or see the log of the leader.${isManaged ? '' : ' Every member needs the same `--backup-target`.'}`;
   if (ageMsMax === undefined) return findings;
   if (last === undefined) findings.push(warning('The cluster has no backup.', remedy));
   else if (ageOfBackupMs(last, nowMs) === undefined)
@@ -42,9 +44,10 @@ export function backupFindings(
   return findings;
 }
 
-export function targetFindings({ target, member, report }: BackupEvent): HealthFinding[] {
+export function targetFindings({ target, member, report }: BackupEvent, keyFile = ''): HealthFinding[] {
   const { missingId, check, keyWarning, troubles = [] } = report ?? {};
-  const create = `\`synod backup create ${target}\``;
+  const place = [target, ...(keyFile === '' ? [] : ['--backup-key-file', keyFile])].map(shellWord).join(' ');
+  const create = `\`synod backup create ${place}\``;
   const findings = troubles.map((trouble) => warning(`${trouble}.`, `Remove the cause, and run ${create}.`));
   if (missingId !== undefined)
     findings.push(
@@ -57,7 +60,7 @@ export function targetFindings({ target, member, report }: BackupEvent): HealthF
     findings.push(
       warning(
         `${counted(check.unrestorable.count, 'backup')} cannot be restored: ${check.unrestorable.cause}.`,
-        `Find them with \`synod backup verify ${target} --all\`, and remove them with \`synod backup prune\`. Then run ${create}.`,
+        `Find them with \`synod backup verify ${place} --all\`, and remove each with \`synod backup prune ${place} --backup ID\`. Then run ${create}.`,
       ),
     );
   if (keyWarning !== undefined)

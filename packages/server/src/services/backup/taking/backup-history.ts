@@ -18,7 +18,7 @@ export interface BackupEvent {
   /** Of the backup, or random. */
   readonly id: string;
   readonly atMs: number;
-  /** Orders the events. It is `atMs`, or just above the order of all events before it. Earlier releases leave it out. */
+  /** Orders the events. It is `atMs`, or just above the order of the events before it. Earlier releases leave it out. */
   readonly order?: number;
   readonly target: string;
   readonly member: string;
@@ -117,7 +117,11 @@ export class BackupHistory implements KnownBackups {
     if (problem !== undefined && event.isScheduled)
       this.host.log.error(`the scheduled backup failed: ${problem}`, { target });
     else this.host.log.info('a backup is complete', { id, target, bytes, 'written-bytes': writtenBytes });
-    const order = Math.max(event.atMs, ...this.events.map((earlier) => orderOf(earlier) + 1));
+    // A long backup may have begun before others. But it follows what a wrong clock has put into the future.
+    const before = this.events.filter(
+      (one) => orderOf(one) > this.host.time.nowMs() || (one.isScheduled && event.isScheduled),
+    );
+    const order = Math.max(event.atMs, ...before.map((earlier) => orderOf(earlier) + 1));
     await this.merge([{ ...event, order }]);
     await this.exchange();
   }

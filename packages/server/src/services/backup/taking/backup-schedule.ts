@@ -6,7 +6,7 @@ import { durationText } from '@synod/dashboard/text/quantities.ts';
 import { type HealthFinding, warning } from '../../../host/health.ts';
 import type { Host } from '../../../host/host.ts';
 import type { BackupPlan } from '../../../host/member-config.ts';
-import { BackupProblem, OWN_STORE_PROBLEM } from '../backup-problem.ts';
+import { BackupProblem, EMPTY_TARGET, OWN_STORE_PROBLEM } from '../backup-problem.ts';
 import { targetFindings } from './backup-findings.ts';
 import { ageOfBackupMs, type BackupEvent, type BackupHistory, eventOfBackup } from './backup-history.ts';
 import { type BackupJob, type BackupOutcome, BackupProcess, type CallsOfSchedule } from './backup-process.ts';
@@ -103,7 +103,8 @@ export class BackupSchedule {
 
   private record(event: BackupEvent): Promise<void> {
     if (event.problem !== undefined) this.failures++;
-    for (const { problem, remedy } of targetFindings(event)) this.host.log.warn(`${problem} ${remedy}`);
+    for (const { problem, remedy } of targetFindings(event, this.plan.keyFile))
+      this.host.log.warn(`${problem} ${remedy}`);
     return this.history.add(event);
   }
 }
@@ -116,9 +117,13 @@ export function expectationsOf(
 ): Omit<BackupJob, 'plan' | 'temporaryDirectory'> {
   const written = events.filter((event) => event.target === target && event.bytes > 0);
   const sinceScheduled = written.slice(0, written.findIndex(({ isScheduled }) => isScheduled) + 1);
+  const scheduled = written.filter(({ isScheduled }) => isScheduled);
+  const writers = new Set(scheduled.map((event) => event.member));
+  // Members that share no mount each begin with an empty directory.
+  const isShared = writers.size > 1 && scheduled.every(({ report }) => report && !report.missingId);
+  const wasEmpty = events.find((event) => event.target === target)?.problem?.includes(EMPTY_TARGET);
   return {
-    // Members that share no mount each begin with an empty directory.
-    mayCreate: !isAbsolute(target) || !written.some((event) => event.isScheduled && event.member === member),
+    mayCreate: !isAbsolute(target) || !(writers.has(member) || isShared || wasEmpty),
     expectedIds: sinceScheduled.map(({ id, report }) => report?.missingId ?? id),
     lastId: written[0]?.id ?? '',
     lastCheck: written.find(({ report }) => report?.check)?.report?.check ?? { damaged: [] },

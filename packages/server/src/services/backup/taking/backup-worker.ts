@@ -3,7 +3,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { passphrasesIn } from '../../../base/flags/passphrase-file.ts';
 import { CallChannel, type ChannelLetter } from '../../../engine/threads/call-channel.ts';
 import type { BackupPlan } from '../../../host/member-config.ts';
-import { BackupProblem } from '../backup-problem.ts';
+import { BackupProblem, EMPTY_TARGET } from '../backup-problem.ts';
 import { actionsOver } from '../repository/backup-feed.ts';
 import { checkTarget } from '../repository/check-target.ts';
 import { createBackup } from '../repository/create-backup.ts';
@@ -44,7 +44,10 @@ async function run(job: BackupJob): Promise<BackupOutcome> {
     interrupted: interruption.signal,
   });
   const { id, bytes, writtenBytes } = summary;
-  const troubles: string[] = [];
+  const { lostDescription } = repository;
+  const troubles = lostDescription
+    ? [`The last backup had to repair the target: ${lostDescription.message}`]
+    : [];
   const note = (what: string) => (error: Error) => void troubles.push(`${what}: ${error.message}`);
   schedule.tell.progress({ doing: 'verifying', share: 1, bytes, writtenBytes });
   const share = plan.intervalMs / plan.verifyPeriodMs;
@@ -75,7 +78,7 @@ async function openRepository({ plan, mayCreate }: BackupJob): Promise<BackupRep
   return await BackupRepository.open(target, passphrasesOf(plan), { creates: mayCreate }).catch((error) => {
     if (!(error instanceof EmptyTarget)) throw error;
     throw new BackupProblem(
-      `${plan.target} is empty or gone, although this member has written backups to it. Mount it again. To start afresh, run \`synod backup create\` for this target on this member`,
+      `${plan.target} ${EMPTY_TARGET}. Mount it again. To start afresh, run \`synod backup create\` for this target on this member`,
     );
   });
 }

@@ -20,7 +20,8 @@ const CORRECTIONS_MAX = 3;
 
 const WRONG_REGION = 'Set AWS_REGION and AWS_ENDPOINT_URL for the region of the bucket';
 const REMEDIES: Texts = {
-  NoSuchBucket: 'Create the bucket first',
+  NoSuchBucket:
+    'Create the bucket first. If it exists, check AWS_ENDPOINT_URL and AWS_ENDPOINT_URL_S3, which a credentials file of Synod sets too',
   AccessDenied: 'Check the permissions of the credentials, and the retention rules of the bucket',
   RetentionPolicyNotMet: 'Wait until the retention of the bucket has ended',
   ObjectLockedByBucketPolicy: 'Wait until the lock of the bucket has ended',
