@@ -75,7 +75,7 @@ class Subject extends MachineUnderTest {
   }
 }
 
-test('U1 a subtree goes back to any checkpoint, also to one before an undo, and its neighbours stay', async () => {
+test('UN1 a subtree goes back to any checkpoint, also to one before an undo, and its neighbours stay', async () => {
   let seed = 1;
   const pick = <Item>(items: readonly Item[]): Item => {
     seed = (seed * 48_271) % 2_147_483_647;
@@ -99,7 +99,7 @@ test('U1 a subtree goes back to any checkpoint, also to one before an undo, and 
   }
 });
 
-test('U2 a znode that is written after the plan is left', async () => {
+test('UN2 a znode that is written after the plan is left', async () => {
   const subject = new Subject();
   const paths = ['/acl', '/again', '/data', '/gone'];
   for (const path of paths) subject.edit('create', path);
@@ -115,7 +115,7 @@ test('U2 a znode that is written after the plan is left', async () => {
   assert.deepEqual(left, paths);
 });
 
-test('U3 no ephemeral znode comes back, and a live one stays with its parents', async () => {
+test('UN3 no ephemeral znode comes back, and a live one stays with its parents', async () => {
   const subject = new Subject();
   subject.edit('create', '/old', EPHEMERAL);
   subject.edit('create', '/taken');
@@ -141,7 +141,7 @@ test('missing ancestors come back, and no sequential name is given twice', async
   assert.deepEqual(subject.tree.childNames('/a/q').map(Number).sort(), [1, 3]);
 });
 
-test('U4 the history is bounded, and offers no checkpoint of which it lacks a part', () => {
+test('UN4 the history is bounded, and offers no checkpoint of which it lacks a part', () => {
   const subject = new Subject();
   const has = (zxid: number): boolean => treePage(subject.tree, { path: '/', zxid }) !== undefined;
   const large = { data: new Uint8Array(1_000) };
@@ -157,7 +157,7 @@ test('U4 the history is bounded, and offers no checkpoint of which it lacks a pa
   assert.ok(has(subject.mark()) && !marks.some(has));
 });
 
-test('U5 the timeline stays small, and nearly as exact after a mark from a clock that is years ahead', () => {
+test('UN5 the timeline stays small, and nearly as exact after a mark from a clock that is years ahead', () => {
   const subject = new Subject();
   for (let second = 0; second < 6_000; second++) subject.mark(second === 5_120 ? 1e12 : 1_000 * second, 0);
   subject.moveByImage(1_000);

@@ -66,7 +66,7 @@ async function race(line: string, name: string, write: () => Promise<unknown>): 
   assert.deepEqual(terminal.stdout.match(/(?<=left +)\S+/g), [name], terminal.stderr);
 }
 
-test('U1 keys go back to a time after the user agrees, and the printed command undoes that', async () => {
+test('UN1 keys go back to a time after the user agrees, and the printed command undoes that', async () => {
   await synod('put a/1 old', 'put a/2 old', 'put a/same old', 'put a0 old');
   const time = await markedTime('keys a');
   await synod('del a/1', 'put a/2 new', 'put a/3 new', 'put a0 new');
@@ -82,7 +82,7 @@ test('U1 keys go back to a time after the user agrees, and the printed command u
   assert.equal(await keys('a/'), 'a/1 old a/2 raced a/same old');
 });
 
-test('U3 leased keys and schedules stay as they are, with the history and with a backup', async () => {
+test('UN3 leased keys and schedules stay as they are, with the history and with a backup', async () => {
   const lease = await page.contend('b/lock');
   await synod('put b/plain old', 'put b/schedules/job/decided old', `backup create ${target}`);
   const [at, time] = [await revision(), new Date().toISOString()];
@@ -101,6 +101,10 @@ test('U3 leased keys and schedules stay as they are, with the history and with a
 
 test('the keys of a Consul namespace come back with their flags, and without their locks', async () => {
   const port = portAt(member, await createNamespace(cluster, 'shop', '--protocol=consul'));
+  assert.match(
+    (await run(wordsOf('undo znodes / --namespace shop --at 1'))).stderr,
+    /speaks consul, so it has no znodes/,
+  );
   const consul = async (method: string, path: string) =>
     JSON.parse(await (await fetch(`http://127.0.0.1:${port}/v1/${path}`, { method })).text());
   await consul('PUT', `kv/c/lock?acquire=${(await consul('PUT', 'session/create')).ID}`);
@@ -141,7 +145,7 @@ test('files come back with their data and attributes, and one that is written me
   await refused('undo files team --at 1w', /history does not have/);
 });
 
-test('U2 the dashboard makes the changes of its preview, and leaves what was written since', async () => {
+test('UN2 the dashboard makes the changes of its preview, and leaves what was written since', async () => {
   await synod('put e/1 old', 'put e/2 old');
   const request = { path: 'e/', at: `${await revision()}`, digest: '' };
   await synod('del --prefix e/');
@@ -152,7 +156,7 @@ test('U2 the dashboard makes the changes of its preview, and leaves what was wri
   assert.equal(await page.status('keysUndoPreview', { ...request, at: 'soon' }), 400);
 });
 
-test('U6 a znode comes back with its ACL, which also binds a visitor of the dashboard', () =>
+test('UN6 a znode comes back with its ACL, which also binds a visitor of the dashboard', () =>
   inSession(member, async (client) => {
     const path = '/private';
     const acl = [{ scheme: 'digest', id: 'ann:hash', permissions: 31 }];
@@ -167,7 +171,7 @@ test('U6 a znode comes back with its ACL, which also binds a visitor of the dash
     }
   }));
 
-test('U6 a user undoes only keys that it may read and write, and a tenant reaches no other namespace', async () => {
+test('UN6 a user undoes only keys that it may read and write, and a tenant reaches no other namespace', async () => {
   const tenant = through(member, await createNamespace(cluster, 'tenant'));
   await assertRefused(/no such namespace/, tenant, 'undo', 'keys', 'c/', '--at=1', '--namespace=shop');
   await synod('user add ann:secret', 'role add team', 'user grant-role ann team', 'put f/1 old');

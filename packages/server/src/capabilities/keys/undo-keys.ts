@@ -18,7 +18,7 @@ export const undoKeys: UndoKind = {
   name: 'keys',
   counter: 'revision',
   examplePath: 'config/',
-  hasNamespaces: true,
+  protocols: ['etcd', 'consul'],
   whyKept: 'they belong to a lease, a lock or a schedule',
   open(call, path): UndoSubject<KeyWrite> {
     const keysAt = (at: number) =>

@@ -23,7 +23,7 @@ export const undoZnodes = (check?: (image: ZnodeImage) => void): UndoKind => ({
   name: 'znodes',
   counter: 'zxid',
   examplePath: '/kafka/config',
-  hasNamespaces: true,
+  protocols: ['zookeeper'],
   whyKept: 'they are ephemeral now, or have ephemeral znodes below them',
   open(call, given): UndoSubject<string> {
     const path = given.replace(/(?<=.)\/$/, '');

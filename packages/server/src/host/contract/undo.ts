@@ -9,7 +9,8 @@ export interface UndoKind {
   /** The usual word for a position in its history. */
   readonly counter: string;
   readonly examplePath: string;
-  readonly hasNamespaces?: true;
+  /** The protocols of the namespaces that have such data. */
+  readonly protocols?: readonly string[];
   /** Ends the sentence "They stay, because …" for the effect `keep`. */
   readonly whyKept?: string;
   /** @param path one character for each byte. @throws CommandFailure if it is not valid */

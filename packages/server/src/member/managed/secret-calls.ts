@@ -95,6 +95,11 @@ async function rotate(
   const running = all.filter(({ standing }) => standing !== undefined);
   if (!isMajority(running, all))
     refuse('nothing was changed, because most voters do not answer. See `synod health`');
+  const joining = all.find(({ name, standing }) => name === '' && standing === undefined);
+  if (joining !== undefined)
+    refuse(
+      `nothing was changed, because a member is still joining. Wait until it is ready, or run \`synod member remove ${joining.id}\``,
+    );
   for (const { id, name } of running)
     await host.members
       .ask(id, OFFER_KEY, { key, hasGrace })
@@ -169,7 +174,7 @@ async function secretsOfUsers(
     const owner = `user ${user}`;
     const remedy = newOf.has(user)
       ? 'deploy its new credentials'
-      : `synod user credentials ${shellWord(user)}`;
+      : `synod user credentials ${shellWord(user)} --file ${shellWord(`${user}-new.env`)}`;
     for (const { id } of oldOf.get(user) ?? [])
       secrets.push({ owner: `${owner}, key ${id}`, state: 'inGrace', remedy });
     if (hadKeys.has(user) && !oldOf.has(user) && !newOf.has(user))

@@ -82,12 +82,6 @@ export function undoActions(host: BasicHost) {
   const { service } = host;
   const look = async <Answer>(at: (state: UndoState) => Answer) =>
     answered(await read(service, undoModule, false, at));
-  const locate = (state: UndoState, { timeMs, position }: Located, counter: 'revision' | 'zxid') => {
-    requireCounts(timeMs ?? 0, position ?? 0);
-    if (timeMs === undefined) return position === undefined ? undefined : { position };
-    const mark = state.newestMark((one) => one.timeMs <= timeMs);
-    return mark && { position: mark[counter], timeMs: mark.timeMs };
-  };
   return {
     async locateKeys(input: Located, call: OwnCall): Promise<UndoPlace> {
       await requirePermission(host, call, spanOf(input.path));
@@ -153,13 +147,27 @@ export function undoActions(host: BasicHost) {
       const command = { module: 'undo', kind: 'revertTree', timeMs: host.time.nowMs(), changes } as const;
       return { left: answered(await submit(service, undoModule, command, call.caller)).left };
     },
-    /** Says whose backups suit, and from when an age counts. */
-    identify: async (_: object) => ({
-      clusterId: service.clusterId,
-      namespace: host.namespace?.name,
-      nowMs: host.time.nowMs(),
-    }),
+    /** Says whose backups suit, from when an age counts, and which protocol the namespace `of` has. */
+    async identify({ of }: { readonly of?: string }, call: OwnCall) {
+      if (of) await requirePermission(host, call, 'root');
+      const protocol = answered(
+        await read(service, namespacesModule, false, (all) => all.named(of ?? '')?.protocol),
+      );
+      return {
+        clusterId: service.clusterId,
+        namespace: host.namespace?.name,
+        nowMs: host.time.nowMs(),
+        protocol,
+      };
+    },
   };
+}
+
+function locate(state: UndoState, { timeMs, position }: Located, counter: 'revision' | 'zxid') {
+  requireCounts(timeMs ?? 0, position ?? 0);
+  if (timeMs === undefined) return position === undefined ? undefined : { position };
+  const mark = state.newestMark((one) => one.timeMs <= timeMs);
+  return mark && { position: mark[counter], timeMs: mark.timeMs };
 }
 
 /** @throws OwnCallError */

@@ -4,8 +4,8 @@
  */
 import { RPC } from '@synod/client/rpc.ts';
 import type { ServiceFailure, StateBackup } from '@synod/coordination/service/service-api.ts';
-import type { StatusCode } from '@synod/network/grpc/status.ts';
-import { BackupWriter } from '../../../services/backup/backup-format.ts';
+import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
+import type { BackupWriter } from '../../../services/backup/backup-format.ts';
 import { restAfterPieceMs } from '../../../services/backup/taking/limits.ts';
 import { type EtcdContext, skipMessage } from '../calls/etcd-context.ts';
 import type { StreamCall, StreamListener } from '../calls/rpc.ts';
@@ -17,7 +17,8 @@ export function openSnapshot(context: EtcdContext, call: StreamCall): StreamList
 class Snapshot implements StreamListener {
   private readonly context: EtcdContext;
   private readonly call: StreamCall;
-  private readonly writer = new BackupWriter();
+  /** Its code loads at the first request. */
+  private writer!: BackupWriter;
   private isRequested = false;
   /** undefined until the service gave it. */
   private backup: StateBackup | undefined;
@@ -42,7 +43,13 @@ class Snapshot implements StreamListener {
       return;
     this.isRequested = true;
     const { service, options } = this.context;
-    service.backup({ complete: (backup) => this.begin(backup) }, options.namespace !== undefined);
+    import('../../../services/backup/backup-format.ts').then(
+      ({ BackupWriter }) => {
+        this.writer = new BackupWriter();
+        service.backup({ complete: (backup) => this.begin(backup) }, options.namespace !== undefined);
+      },
+      ({ message }: Error) => this.fail(STATUS.internal, message),
+    );
   }
 
   private begin(backup: StateBackup | ServiceFailure): void {

@@ -68,7 +68,7 @@ export function undoCommand(kind: UndoKind): ClientCommand {
     usage: '<path> --at <moment> [options]',
     description:
       'It shows what would change, and asks. The changes are new writes, and it prints the command that undoes them. The exit code is 1 if it leaves something that others wrote meanwhile.',
-    flags: (kind.hasNamespaces ? FLAGS : ofCluster) as typeof FLAGS,
+    flags: (kind.protocols ? FLAGS : ofCluster) as typeof FLAGS,
     examples: ['"10m ago"', '"yesterday 18:00" --from /mnt/backups'].map(
       (at) => `synod undo ${kind.name} ${kind.examplePath} --at ${at}`,
     ),
@@ -82,7 +82,11 @@ async function run(context: UndoContext, kind: UndoKind): Promise<number> {
   if ((at === '') === (backup === ''))
     throw badArguments('give either --at, such as --at "10m ago", or --backup');
   if (backup !== '' && from === '') throw badArguments('--backup needs the target that has it: add --from');
-  const cluster = await callService(context, UNDO_CALLS, 'identify', {});
+  const cluster = await callService(context, UNDO_CALLS, 'identify', { of: namespace });
+  if (cluster.protocol !== undefined && !kind.protocols?.includes(cluster.protocol))
+    throw badArguments(
+      `the namespace ${namespace} speaks ${cluster.protocol}, so it has no ${kind.name}. See \`synod help undo\``,
+    );
   const moment = at === '' ? {} : undoMomentOf(at, cluster.nowMs);
   const call: CallMember = (service, action, input) => {
     if (context.terminal.interrupted.aborted) throw new CommandFailure(EXIT_FAILED, 'interrupted');
