@@ -19,12 +19,31 @@ export async function dashboardSurface(member: GuardedMember): Promise<Surface> 
   const work = await seedWork(member);
   const calls = await callNames(member.host);
   let [name, revision] = ['', 0];
+  let undo = {};
+  /** Only the keys have something to undo. */
+  const undoOf = async (kind: string) => {
+    if (kind === 'keys') {
+      await member.own('undo writeKeys', {
+        path: name,
+        writes: [{ name: name + SECRET, modRevision: 0, value: '' }],
+      });
+      const now = member.host.service.revision;
+      return { path: name, at: `${now - 1}`, now, total: 1 };
+    }
+    const subject = kind === 'files' ? bucket : path;
+    const { now } = await member.own<{ now: number }>(
+      kind === 'files' ? 'files undoLocate' : 'undo locateTree',
+      { bucket, path },
+    );
+    return { path: subject, at: `${now}`, now, total: 0 };
+  };
   return {
     served: () => [...calls, ...namesInSource('services/dashboard/dashboard-front.ts', /name === '(\w+)'/g)],
     state: async () => [member.host.service.revision, await work.state()],
     async prepare(call) {
       ({ name, revision } = await seedKeys(member));
       await work.prepare(call);
+      if (call.includes('Undo')) undo = await undoOf(call.split('Undo')[0]!);
     },
     async send(call, sender) {
       if (call === 'backup' || call === 'transfer') {
@@ -36,6 +55,8 @@ export async function dashboardSurface(member: GuardedMember): Promise<Surface> 
         const ticket = /"ticket":"(.*?)"/.exec(issued.text)?.[1];
         return await sender.tls.http(member.port('dashboard'), `GET /api/v1/${call}?${ticket}`);
       }
+      if (call.includes('Undo'))
+        return await member.page(sender, withoutRemark(call), { ...undo, digest: '' });
       if (work.calls.test(call)) return await member.page(sender, call, work.fields());
       const { user = '', password = '' } = sender;
       const body = {

@@ -1,12 +1,15 @@
 /** The table's requests for files: S3, WebDAV, and the calls behind `synod files` and `synod access-key`. */
+
 import { hash } from 'node:crypto';
 import { FileService } from '@synod/coordination/files/file-service.ts';
 import { until } from '@synod/network/test/until.ts';
 import { OPERATIONS } from '../../src/capabilities/files/s3/operations/operation-list.ts';
 import { amzTime, EXCLUSIVE_LOCK, signedHeaders } from '../capabilities/files/door-client.ts';
 import { type Surface, withoutRemark } from './authority-table.ts';
+import { seedKeys } from './etcd-requests.ts';
 import { type GuardedMember, SECRET } from './guarded-member.ts';
 import { type HttpParts, type Reply, type Sender, succeeded } from './secure-requests.ts';
+import { ZnodeClient } from './zookeeper-requests.ts';
 
 const ETAG = hash('md5', SECRET);
 const SETTINGS: Readonly<Record<string, (word: string) => string>> = {
@@ -145,7 +148,8 @@ export async function webdavSurface(member: GuardedMember): Promise<Surface> {
 }
 
 export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
-  let [bucket, id] = ['', ''];
+  let [bucket, id, path] = ['', '', ''];
+  let fileRevision = 0;
   await seedBucket(member, [], member.newName() + SECRET);
   return {
     // Queues have a table of their own.
@@ -159,13 +163,17 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
         member.own('access-keys list'),
         member.host.service.revision,
       ]),
-    async prepare() {
+    async prepare(call) {
+      if (call.endsWith('Keys')) path = (await seedKeys(member)).name;
+      if (call.endsWith('Tree'))
+        path = await (await ZnodeClient.signedIn(member, member.root)).seed(`/${member.newName()}`);
       bucket = await seedBucket(member, [SECRET, `folder/${SECRET}`]);
       [{ id }] = await Promise.all([
         member.own<{ id: string }>('access-keys add', { user: SECRET }),
         member.own('files remove', { bucket, key: SECRET }),
         member.own('files createSnapshot', { bucket, name: SECRET }),
       ]);
+      fileRevision = (await member.own<{ now: number }>('files undoLocate', { bucket })).now;
     },
     send(call, sender) {
       const file = { bucket, key: 'file' };
@@ -193,8 +201,15 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
         'files removeFolder': { key: 'folder/' },
         'files createSnapshot': { name: 'new' },
         'files deleteSnapshot': { name: SECRET },
+        'files undoWrite': { writes: [{ key: 'file', existed: false }] },
+        'files undoUpload': { base64: '', md5: hash('md5', '') },
+        'files undoList': { revision: fileRevision },
+        'undo readKeys': { revision: 0, from: path },
+        'undo writeKeys': { writes: [{ name: `${path}/new`, modRevision: 0, value: '' }] },
+        'undo writeTree (without changes)': { writes: [] },
       }[call];
       return member.ownCall(sender, call, {
+        path,
         ...file,
         prefix: '',
         delimiter: '',

@@ -100,7 +100,8 @@ export function undoActions(host: BasicHost) {
       await requirePermission(host, call, spanOf(query.path));
       return await look(({ keyspace }) => keysPage(keyspace, query));
     },
-    async writeKeys({ writes }: { path: string; writes: readonly KeyWrite[] }, { caller }: OwnCall) {
+    async writeKeys({ path, writes }: { path: string; writes: readonly KeyWrite[] }, call: OwnCall) {
+      await requirePermission(host, call, spanOf(path));
       if (!Array.isArray(writes)) throw malformed();
       const computed = host.calls.keys?.prefix;
       let operations = writes.map(operationOf);
@@ -109,7 +110,7 @@ export function undoActions(host: BasicHost) {
       // A batch takes effect wholly or not at all, so it is sent again without the keys that others have written.
       while (operations.length > 0) {
         const command = { module: 'batches', kind: 'run', operations, knownDelays: 0 } as const;
-        const result = answered(await submit(service, batchesModule, command, caller));
+        const result = answered(await submit(service, batchesModule, command, call.caller));
         if (result.kind !== 'batch' || result.succeeded) break;
         const isDone = (at: number): boolean => result.outcomes[at]?.kind === 'done';
         left.push(...operations.flatMap((one, at) => (isDone(at) ? [] : one.key)));

@@ -25,6 +25,8 @@ export function callFailureText({ status }: CallFailure): string {
     case STATUS.unimplemented:
       return `this server does not serve that: ${status.text}`;
     default:
-      return status.text;
+      return status.text.endsWith('no password user')
+        ? `${status.text}. If the password is from a credentials file, that file was revoked: load a new file.`
+        : status.text;
   }
 }
