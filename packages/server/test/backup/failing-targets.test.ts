@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { until } from '@synod/network/test/until.ts';
+import { DirectoryTarget } from '../../src/services/backup/targets/directory-target.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { TestCluster } from '../member/test-cluster.ts';
 import { isolatedTest } from './isolated-test.ts';
@@ -32,25 +33,36 @@ isolatedTest(import.meta, 'B7 while the target fails, the member serves and heal
   const says = (pattern: RegExp) =>
     until(`${pattern}`, async () => pattern.test((await synod('health')).stdout), { everyMs: 100 });
   const recovers = () => says(/^(?!.*warning[^\n]*backup).*The last verified backup is/s);
+  // A pruning that is cut off leaves its lock for ten minutes. The member runs in this thread, so it starts no backup meanwhile.
+  const betweenBackups = (line: string) =>
+    until(() => !process.getActiveResourcesInfo().includes('ProcessWrap') && sh(line));
   await recovers();
   for (const [name, [fail, finding, repair]] of Object.entries(FAILURES))
     await t.test(name, async () => {
-      sh(fail);
+      await betweenBackups(fail);
       await says(finding);
       assert.equal((await synod('put k v')).code, 0);
       if (name === 'empty') assert.deepEqual(readdirSync(target), []);
-      sh(repair);
+      await betweenBackups(repair);
       await recovers();
     });
 
   for (const [name, harm] of Object.entries(HARMS))
     await t.test(`packs are ${name}`, async () => {
-      sh(`${harm}; true`);
+      await betweenBackups(harm);
       await says(new RegExp(`cannot be restored.*is ${name}`));
       await until(async () => (await synod(`backup verify ${target}`)).code === 0);
       await synod(`backup prune ${target} --keep 1`);
       await recovers();
     });
+
+  await t.test('unmounted during a backup', async () => {
+    sh('mkdir /mnt/share && mount -t tmpfs none /mnt/share');
+    const share = new DirectoryTarget('/mnt/share');
+    await share.write('packs/a', Buffer.of(1));
+    sh('umount /mnt/share');
+    await assert.rejects(share.write('packs/b', Buffer.of(1)), /mount has changed/);
+  });
 
   await t.test('without its backups', async () => {
     await cluster.stop(member);

@@ -9,6 +9,8 @@ import type { BackupTarget, FileSpan, KeptFree, TargetFile } from './backup-targ
 export class DirectoryTarget implements BackupTarget {
   readonly address: string;
   private keptFree: KeptFree | undefined;
+  /** Of the directory at the first write. */
+  private device: number | undefined;
 
   constructor(address: string) {
     this.address = address;
@@ -43,7 +45,7 @@ export class DirectoryTarget implements BackupTarget {
   async write(name: string, bytes: Uint8Array): Promise<void> {
     const path = join(this.address, name);
     try {
-      makeDirectory(this.address);
+      await this.needSameMount();
       await makeFolder(dirname(path));
       await this.needRoom(bytes.length);
       await rm(`${path}.new`, { force: true });
@@ -67,9 +69,16 @@ export class DirectoryTarget implements BackupTarget {
     await this.using(name, (path) => rm(path));
   }
 
+  private async needSameMount(): Promise<void> {
+    if (this.device === undefined) makeDirectory(this.address);
+    const { dev } = await stat(this.address);
+    this.device ??= dev;
+    if (dev !== this.device) throw new Error('its mount has changed meanwhile. Check the mount');
+  }
+
   private async needRoom(bytes: number): Promise<void> {
     const { keptFree, address } = this;
-    if (!keptFree?.devices.includes((await stat(address)).dev)) return;
+    if (!keptFree?.devices.includes(this.device!)) return;
     const { freeBytes } = spaceIn(await statfs(address));
     if (freeBytes - bytes < keptFree.bytes)
       throw new Error(
@@ -105,12 +114,10 @@ async function makeFolder(path: string): Promise<void> {
  */
 async function inheritAccess(file: FileHandle, directory: string, sharedMode: number): Promise<void> {
   const { uid, gid, mode } = await stat(directory);
-  try {
-    await file.chown(process.getuid?.() === 0 ? uid : -1, gid);
-    if (mode & constants.S_IWGRP) await file.chmod(sharedMode);
-  } catch {
-    // This user is not in the group, or the share has no owners.
-  }
+  // This user may not be in the group, and some shares have no owners or modes.
+  await file.chown(process.getuid?.() === 0 ? uid : -1, gid).catch(() => {});
+  if (mode & constants.S_IWGRP && (await file.stat()).gid === gid)
+    await file.chmod(sharedMode).catch(() => {});
 }
 
 function causeOf({ code = '', message }: NodeJS.ErrnoException): string {
