@@ -50,7 +50,9 @@ function* placesIn(holder) {
 function drawExtreme(run: ModuleRun) {
   for (;;) {
     const command = structuredClone(run.drawCommand());
-    const [holder, name] = run.draw.pick([...placesIn(command)]);
+    const places = [...placesIn(command)];
+    if (places.length === 0) continue;
+    const [holder, name] = run.draw.pick(places);
     holder[name] = exaggerated(holder[name], run.draw);
     // A state of a later version is rightly refused when it is opened.
     if (command.module === 'versions' && command.version > ALL_MODULES.version) continue;

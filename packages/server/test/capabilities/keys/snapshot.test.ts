@@ -79,6 +79,7 @@ test('C18 a client that does not read gets no more until it does', async () => {
   setup.service.backups.push(backup);
   const stream = begin(setup);
   stream.call.flowing = false;
+  while (stream.call.messages.length === 0) await turn();
   for (let i = 0; i < 5; i++) await turn();
   assert.equal(backup.pieces.length, 9, 'one piece was read before the stream was full');
   stream.call.flowing = true;
@@ -92,9 +93,13 @@ test('a client that disconnects, and a member with too many open backups', async
   const backup = new FakeBackup([Buffer.alloc(10), Buffer.alloc(10)]);
   setup.service.backups.push(backup);
   const stream = begin(setup);
+  while (stream.call.messages.length === 0) await turn();
+  const unread = backup.pieces.length;
   stream.listener.onCancel();
   await turn();
   assert.equal(backup.closed, 1);
-  assert.equal(backup.pieces.length, 2);
-  assert.match(String(begin(setup).call.status), /too many requests/);
+  assert.equal(backup.pieces.length, unread);
+  const { call } = begin(setup);
+  while (call.status === undefined) await turn();
+  assert.match(String(call.status), /too many requests/);
 });
