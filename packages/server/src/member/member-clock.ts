@@ -1,6 +1,5 @@
 /** The cluster's clock at one member, with the file that carries it over a restart, and its finding for `synod health`. */
 import { readFileSync } from 'node:fs';
-import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   type ClockPorts,
@@ -9,6 +8,7 @@ import {
   DOUBT_MS_MAX,
 } from '@synod/coordination/control/cluster-clock.ts';
 import { durationText } from '@synod/dashboard/text/quantities.ts';
+import { replaceFile } from '@synod/network/files/durable-files.ts';
 import { NODE_RUNTIME } from '../base/runtime/runtime.ts';
 import { type HealthFinding, warning } from '../host/health.ts';
 
@@ -40,10 +40,7 @@ export class MemberClock extends ClusterClock {
     if (record === undefined) return;
     this.savedMs = performance.now();
     const text = JSON.stringify({ version: 1, ...record });
-    this.saved = this.saved
-      .then(() => writeFile(`${path}.new`, text, { mode: 0o600, flush: true }))
-      .then(() => rename(`${path}.new`, path))
-      .catch(() => {});
+    this.saved = this.saved.then(() => replaceFile(path, text)).catch(() => {});
   }
 
   findings(): HealthFinding[] {

@@ -380,6 +380,8 @@ test('a line that anybody knows opens old backups with a warning, and encrypts n
     ['-----BEGIN PGP PUBLIC KEY BLOCK-----', KEY],
   ])
     await assert.rejects(newRepository(t, read(...lines)), /is public/);
+  const keys = [...read('-----BEGIN PGP PUBLIC KEY BLOCK-----'), ...sshKey('a')];
+  await assert.rejects((await newRepository(t, keys, directory)).create([]), /begins with a public key/);
 });
 
 test('B4 a target that retains its files takes backups, and its locks are renewed and released', async (t) => {

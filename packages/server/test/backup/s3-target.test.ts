@@ -8,6 +8,7 @@ import { createServer as createTlsServer } from 'node:https';
 import { TargetRefusal } from '../../src/services/backup/backup-problem.ts';
 import { openTarget } from '../../src/services/backup/targets/open-target.ts';
 import { bucketUrl, s3Access } from '../../src/services/backup/targets/s3-access.ts';
+import { s3Place } from '../../src/services/backup/targets/s3-place.ts';
 import { isolatedTest } from './isolated-test.ts';
 
 const MOCK = 'http://127.0.0.1:9000';
@@ -92,6 +93,7 @@ isolatedTest(import.meta, 'a bucket as a target', async (t) => {
   });
 
   await t.test('endpoints and variables are read as people write them', async () => {
+    assert.equal(s3Place('s3://logs//a/b/')?.prefix, 'a/b/');
     for (const [given, expected] of [
       ['', 'eu-west-1 https://s3.eu-west-1.amazonaws.com/my.logs/'],
       ['"https://storage.googleapis.com/"\r', 'eu-west-1 https://storage.googleapis.com/my.logs/'],

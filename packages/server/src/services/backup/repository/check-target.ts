@@ -103,5 +103,5 @@ async function harmsOf(
   const due = new Set(Object.keys(manifest.packs).filter(isDue));
   return due.size === 0
     ? repository.brokenPacks(manifest, sizes)
-    : await verifyBackup(repository, id, () => {}, due);
+    : await verifyBackup(repository, id, () => {}, { packs: due, sizes });
 }

@@ -81,7 +81,7 @@ export class RepositoryLock {
 
   private async write(file: string): Promise<void> {
     const begunMs = Date.now();
-    // With unchanged content, a refused write would pass for a repetition.
+    // The content must change, because the S3 target accepts a refused write if the file already has those bytes.
     await this.target.write(`locks/${file}`, Buffer.from(`${this.renewals}`));
     this.check();
     this.renewedMs = begunMs;

@@ -116,6 +116,9 @@ export class BackupRepository {
 
   /** Gives the number for a new backup, and the backups whose chunks it can share, newest first. Labels the backups of earlier releases. */
   async prepareBackup(): Promise<{ number: number; earlierIds: string[] }> {
+    // Only a target that an earlier release began with a public key goes on with it, under a warning.
+    if (this.seal.isPublic && this.seal.keyCheck !== this.keyCheck)
+      throw new BackupProblem('the key file begins with a public key. Remove that key from the file');
     if (this.lostDescription) await this.describe();
     const labels = await this.listLabels();
     let number = 0;

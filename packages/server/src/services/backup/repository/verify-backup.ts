@@ -1,12 +1,12 @@
 /** Reads everything that a restore would read, and names each file that is not as it was written. */
 import { type BackupRepository, DamagedFile, LockedBackup, packPath } from './repository.ts';
 
-/** Resolves to one finding for each damaged file. With `onlyPacks`, the data in other packs is not read. */
+/** Resolves to one finding for each damaged file. `only` names the packs to read, and saves the listing of all packs. */
 export async function verifyBackup(
   repository: BackupRepository,
   id: string,
   progress: (share: number) => void,
-  onlyPacks?: ReadonlySet<string>,
+  only?: { readonly packs: ReadonlySet<string>; readonly sizes: ReadonlyMap<string, number> },
 ): Promise<DamagedFile[]> {
   const damaged = new Map<string, DamagedFile>();
   const note = (error: unknown): undefined => {
@@ -15,13 +15,13 @@ export async function verifyBackup(
   };
   const manifest = await repository.manifest(id).catch(note);
   if (manifest === undefined) return [...damaged.values()];
-  repository.brokenPacks(manifest, await repository.packSizes()).forEach(note);
+  repository.brokenPacks(manifest, only?.sizes ?? (await repository.packSizes())).forEach(note);
   let bytes = 0;
   for (const page of manifest.parts.flatMap(({ recipe }) => recipe)) {
     const chunks = (await repository.page(page).catch(note)) ?? [];
     for (const [pack, ofPack] of Map.groupBy(chunks, ([, pack]) => pack))
       try {
-        if (damaged.has(packPath(pack)) || onlyPacks?.has(pack) === false) continue;
+        if (damaged.has(packPath(pack)) || only?.packs.has(pack) === false) continue;
         for await (const { length } of repository.contents(ofPack)) {
           bytes += length;
           progress(bytes / manifest.bytes);

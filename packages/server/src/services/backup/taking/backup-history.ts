@@ -117,7 +117,7 @@ export class BackupHistory implements KnownBackups {
     if (problem !== undefined && event.isScheduled)
       this.host.log.error(`the scheduled backup failed: ${problem}`, { target });
     else this.host.log.info('a backup is complete', { id, target, bytes, 'written-bytes': writtenBytes });
-    // A long backup may have begun before others. But it follows what a wrong clock has put into the future.
+    // Events are ordered by their start. But a new event follows those dated in the future, and scheduled backups follow each other.
     const before = this.events.filter(
       (one) => orderOf(one) > this.host.time.nowMs() || (one.isScheduled && event.isScheduled),
     );

@@ -24,8 +24,9 @@ export const SCHEDULE_POLL_MS = 1_000;
 /** The pause after a scheduled backup has failed doubles from the first to the last value. */
 export const FAILURE_PAUSE_FIRST_MS = 10_000;
 export const FAILURE_PAUSE_LAST_MS = 3_600_000;
-/** Health warns of a request that the target has not answered for the first time, and the backup fails after the second. */
+/** Health warns when the target has left a request unanswered for this long. */
 export const TARGET_SLOW_MS = 60_000;
+/** The backup fails when a request has waited this long. */
 export const TARGET_WAIT_MS_MAX = 300_000;
 /** A backup that lies further in the future was taken under a wrong clock. */
 export const BACKUP_SKEW_MS_MAX = 60_000;
