@@ -5,6 +5,7 @@ import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import type { Log } from '../base/log/log.ts';
 import { askCluster } from '../engine/transport/ask-cluster.ts';
 import type { ClusterFacts, ListedMember } from '../engine/transport/cluster-question.ts';
+import type { PeerAddress } from '../engine/transport/dial-peer.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
@@ -29,7 +30,8 @@ export const JOIN_PACES: JoinPaces = {
 type JoinConfig = Pick<
   MemberConfig,
   'name' | 'founders' | 'advertisePeerUrls' | 'peerTls' | 'protocol' | 'dataDirectory'
->;
+> &
+  Pick<PeerAddress, 'tenant'>;
 
 /** The answers of one round. */
 interface Round {
@@ -52,7 +54,7 @@ export async function joinCluster(
   log.info('joining a cluster', { asking: urls });
   const begunMs = performance.now();
   for (;;) {
-    const round = await askAll(urls, config.peerTls, paces.answerMs);
+    const round = await askAll(urls, config.peerTls, paces.answerMs, config.tenant);
     const clusters = new Set(round.told.map(({ clusterId }) => clusterId));
     if (clusters.size > 1)
       throw new ConfigurationFault(
@@ -74,6 +76,7 @@ export async function askAll(
   urls: readonly string[],
   tls: JoinConfig['peerTls'],
   timeoutMs: number,
+  tenant?: string,
 ): Promise<Round> {
   const dialer = tls && new SecureDialer(tls);
   const told: ClusterFacts[] = [];
@@ -81,7 +84,7 @@ export async function askAll(
   await Promise.all(
     urls.map(async (url) => {
       try {
-        told.push(await askCluster(addressOf(url), { dialer, timeoutMs }));
+        told.push(await askCluster({ ...addressOf(url), tenant }, { dialer, timeoutMs }));
       } catch (error) {
         failures.push(`${url}: ${(error as Error).message}`);
       }

@@ -1,6 +1,7 @@
 /** Decides the identity of a starting member: from its data directory, by founding a cluster, or by joining one. */
 import { JOURNAL_DIRECTORY } from '@synod/consensus';
 import type { Log } from '../base/log/log.ts';
+import type { PeerAddress } from '../engine/transport/dial-peer.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { DiscoveryOptions, discoverFounders } from './discover-founders.ts';
 import { type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
@@ -20,7 +21,8 @@ export type IdentityConfig = Pick<
   | 'initialClusterState'
   | 'discovery'
   | 'peerTls'
->;
+> &
+  Pick<PeerAddress, 'tenant'>;
 
 export interface SettleOptions {
   readonly joinPaces?: JoinPaces | undefined;

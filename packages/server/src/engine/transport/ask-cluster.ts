@@ -3,7 +3,6 @@
 import type { Socket } from 'node:net';
 import { MalformedBytes } from '@synod/consensus';
 import type { RepairRequest } from '@synod/coordination/control/grant-repair.ts';
-import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import type { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import {
   CLUSTER_QUESTION,
@@ -11,7 +10,7 @@ import {
   decodeClusterFacts,
   encodeRepairRequest,
 } from './cluster-question.ts';
-import { dialPeer } from './dial-peer.ts';
+import { dialPeer, type PeerAddress } from './dial-peer.ts';
 import { TRANSPORT_TIMING } from './limits.ts';
 
 /** The member that is asked for a repair needs several rounds with its quorum. */
@@ -19,7 +18,7 @@ const ROUND_TRIPS_A_REPAIR = 8;
 
 /** Rejects with a message for operators if there is no valid answer in time. */
 export async function askCluster(
-  address: SocketAddress,
+  address: PeerAddress,
   options: {
     readonly dialer: SecureDialer | undefined;
     /** For the answer of a member nearby. A far one gets more time. */

@@ -185,6 +185,7 @@ export function judgeHello(
   hello: Hello | ForeignHello,
   here: {
     readonly clusterId: string;
+    readonly formerClusterIds?: readonly string[];
     readonly id: string;
     readonly standing: (id: string) => PeerStanding;
     /** The life by which the cluster knows a member, or undefined if it has none yet. */
@@ -192,6 +193,7 @@ export function judgeHello(
   },
 ): Answer {
   if ('version' in hello) return { kind: 'wrongVersion', version: PROTOCOL_VERSION };
+  if (here.formerClusterIds?.includes(hello.clusterId)) return { kind: 'removed' };
   if (hello.clusterId !== here.clusterId) return { kind: 'wrongCluster', clusterId: here.clusterId };
   if (hello.to !== here.id) return { kind: 'wrongMember', memberId: here.id };
   // An observer has no vote to forget.

@@ -1,10 +1,17 @@
 /**
- * The connections made by peers: finds the ones that frames can be sent on, and counts the traffic of all, including
- * closed ones.
+ * The connections made by peers: accepts them, finds the ones that frames can be sent on, and counts the traffic of all,
+ * including closed ones.
  */
-import type { LinkKind } from '@synod/consensus';
+import type { Socket } from 'node:net';
+import { assert, type LinkKind } from '@synod/consensus';
+import { UnprovedSockets } from '@synod/network/sockets/connection-budget.ts';
+import { ListeningPorts } from '@synod/network/tls/listening-ports.ts';
+import { createSecureServer, type SecureServerOptions } from '@synod/network/tls/secure-server.ts';
+import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
+import type { ConnectionRefusal } from '../../base/log/refusal-log.ts';
 import { isOfObserver } from './handshake.ts';
 import type { IncomingLink } from './incoming-link.ts';
+import { strangersMax } from './limits.ts';
 
 export interface LinkTraffic {
   readonly sent: number;
@@ -67,4 +74,44 @@ export class IncomingLinks implements Iterable<IncomingLink> {
 
 function sum({ sent, received }: LinkTraffic, { bytesSent, bytesReceived }: IncomingLink): LinkTraffic {
   return { sent: sent + bytesSent, received: received + bytesReceived };
+}
+
+interface PeerPortOptions extends Pick<SecureServerOptions, 'dns' | 'diversion'> {
+  readonly tls: TlsConfig | undefined;
+  readonly refused: (source: string, refusal: ConnectionRefusal) => void;
+  /** The connection counts as a stranger's until `proved` is called. */
+  readonly accept: (socket: Socket, proved: () => void) => void;
+}
+
+/** Ports for peers, with a limit on the connections of strangers. */
+export function peerPorts({ tls, refused, accept, ...secure }: PeerPortOptions): ListeningPorts {
+  const countMax = strangersMax();
+  const strangers = new UnprovedSockets(countMax, (address) =>
+    refused(address, {
+      kind: 'tooManyStrangers',
+      reason: `more than ${countMax} connections have not said whose they are, and this address has the most. Its oldest was closed. Let only members reach the peer port`,
+    }),
+  );
+  return new ListeningPorts({
+    admit: (socket) => strangers.admit(socket),
+    // A held connection would stay a stranger, and might be dropped.
+    holdsCrowds: false,
+    onPlain: (socket) => accept(socket, () => strangers.release(socket)),
+    secure: () => {
+      assert(tls !== undefined, 'the configuration has a certificate if this member has a secure address');
+      return createSecureServer({
+        ...secure,
+        config: tls,
+        protocols: [],
+        onSocket: (socket, _, raw) => accept(socket, () => strangers.release(raw)),
+        onRefused: (address, { kind, reason }) =>
+          refused(address, { kind, reason: `rejected connection on peer endpoint: ${reason}` }),
+      });
+    },
+    onTrouble: (error) =>
+      refused('listener', {
+        kind: 'listener',
+        reason: `a connection could not be accepted: ${error.message}`,
+      }),
+  });
 }

@@ -6,7 +6,6 @@
 
 import type { Socket } from 'node:net';
 import {
-  assert,
   GROUP_ZERO,
   type GroupNumber,
   isUrgentCall,
@@ -18,14 +17,13 @@ import {
 } from '@synod/consensus';
 import type { RepairRequest, RepairVerdict } from '@synod/coordination/control/grant-repair.ts';
 import type { Dns } from '@synod/network/dns/dns.ts';
-import { UnprovedSockets } from '@synod/network/sockets/connection-budget.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
-import { ListeningPorts } from '@synod/network/tls/listening-ports.ts';
+import type { ListeningPorts } from '@synod/network/tls/listening-ports.ts';
 import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
-import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import { type ConnectionRefusal, RefusalLog } from '../../base/log/refusal-log.ts';
 import type { ClusterFacts } from './cluster-question.ts';
+import type { PeerAddress } from './dial-peer.ts';
 import type { ReplicaFrame } from './frames.ts';
 import {
   type Answer,
@@ -36,9 +34,9 @@ import {
   type PeerStanding,
 } from './handshake.ts';
 import { IncomingLink } from './incoming-link.ts';
-import { IncomingLinks } from './incoming-links.ts';
+import { IncomingLinks, peerPorts } from './incoming-links.ts';
 import { encodeIntroduction } from './introduction.ts';
-import { LATE_AFTER_MS, RECENT_MS, strangersMax, TRANSPORT_TIMING, type TransportTiming } from './limits.ts';
+import { LATE_AFTER_MS, RECENT_MS, TRANSPORT_TIMING, type TransportTiming } from './limits.ts';
 import { PeerLinks } from './peer-links.ts';
 import { PeerStreams } from './peer-streams.ts';
 import type { PingEvents } from './pings.ts';
@@ -59,8 +57,10 @@ export interface TransportObserver {
 export interface PeerTransportOptions {
   readonly id: MemberId;
   readonly clusterId: string;
+  /** The cluster's ids before its recoveries. A peer that still uses one is told that it was removed. */
+  readonly formerClusterIds?: readonly string[];
   /** The first peers to connect to. `setPeers` replaces them. */
-  readonly peers: ReadonlyMap<MemberId, readonly SocketAddress[]>;
+  readonly peers: ReadonlyMap<MemberId, readonly PeerAddress[]>;
   /** The addresses that this member tells its peers. */
   readonly ownUrls: readonly string[];
   /** What this member knows about a connecting peer's membership. */
@@ -117,8 +117,6 @@ export class PeerTransport implements Transport {
   /** One timer for the pings of all links, so that an idle member wakes once. */
   private readonly pulseTimer: NodeJS.Timeout;
   private readonly listening: ListeningPorts;
-  /** Counts a connection from its start until its hello is accepted. */
-  private readonly strangers: UnprovedSockets;
   private readonly timing: TransportTiming;
   private readonly refusals: RefusalLog;
   /** By peer: why this member last got no link to it. */
@@ -147,24 +145,12 @@ export class PeerTransport implements Transport {
       nowMs: () => performance.now(),
       write: (source, reason) => options.observer.refused(source, reason),
     });
-    const countMax = strangersMax();
-    this.strangers = new UnprovedSockets(countMax, (address) =>
-      this.refusals.report(address, {
-        kind: 'tooManyStrangers',
-        reason: `more than ${countMax} connections have not said whose they are, and this address has the most. Its oldest was closed. Let only members reach the peer port`,
-      }),
-    );
-    this.listening = new ListeningPorts({
-      admit: (socket) => this.strangers.admit(socket),
-      // A held connection would stay a stranger, and might be dropped.
-      holdsCrowds: false,
-      onPlain: (socket) => this.accept(socket),
-      secure: () => this.secureServer(),
-      onTrouble: (error) =>
-        this.refusals.report('listener', {
-          kind: 'listener',
-          reason: `a connection could not be accepted: ${error.message}`,
-        }),
+    this.listening = peerPorts({
+      tls: options.tls,
+      dns: options.dns,
+      diversion: () => this.streams.diversion,
+      refused: (source, refusal) => this.refusals.report(source, refusal),
+      accept: (socket, proved) => this.accept(socket, proved),
     });
   }
 
@@ -360,22 +346,8 @@ export class PeerTransport implements Transport {
     };
   }
 
-  private secureServer(): SecureServer {
-    const { tls, dns } = this.options;
-    assert(tls !== undefined, 'the configuration has a certificate if this member has a secure address');
-    return createSecureServer({
-      config: tls,
-      diversion: () => this.streams.diversion,
-      protocols: [],
-      dns,
-      onSocket: (socket, _, raw) => this.accept(socket, raw),
-      onRefused: (address, { kind, reason }) =>
-        this.refusals.report(address, { kind, reason: `rejected connection on peer endpoint: ${reason}` }),
-    });
-  }
-
-  /** @param raw the socket below TLS */
-  private accept(socket: Socket, raw: Socket = socket): void {
+  /** Takes a connection, from its own ports or from a shared one. `proved` is called once it is known to be a peer's. */
+  accept(socket: Socket, proved: () => void): void {
     if (this.closed || !this.options.takesPeers()) {
       socket.destroy();
       return;
@@ -385,7 +357,7 @@ export class PeerTransport implements Transport {
       new IncomingLink(socket, this.timing, {
         judge: (hello) => this.judge(hello),
         accepted: (link) => {
-          this.strangers.release(raw);
+          proved();
           this.accepted(link);
         },
         received: (from, frame) => this.received(from as MemberId, frame),
@@ -414,7 +386,7 @@ export class PeerTransport implements Transport {
         refused: (address, refusal) => this.refusals.report(address, refusal),
         malformed: (peer) => observer.malformed(peer),
         streamRequested: (stream, request) => {
-          this.strangers.release(raw);
+          proved();
           this.streams.requested(stream, request);
         },
         ended: (link) => this.forget(link),
