@@ -3,7 +3,13 @@
  * (docs/internals/spec/membership.md): the list of members is part of the state, and the leader makes the consensus follow it.
  */
 import { randomBytes } from 'node:crypto';
-import type { LogIndex, MemberId, ProposalFailure, Replica } from '@synod/consensus';
+import {
+  type LogIndex,
+  type MemberId,
+  type ProposalFailure,
+  type Replica,
+  successorOf,
+} from '@synod/consensus';
 import type { MemberCommand, MemberFailure } from '@synod/coordination/members/member-commands.ts';
 import type { MemberDirectory } from '@synod/coordination/members/member-directory.ts';
 import { MembershipKeeper } from '@synod/coordination/service/membership-keeper.ts';
@@ -18,7 +24,7 @@ export interface ReplicaMember {
   readonly name: string | undefined;
   /** Where it listens for the others. */
   readonly address: string;
-  /** False while a new member catches up. */
+  /** False while a new member catches up, and for one that was added with `votes: false`. */
   readonly votes: boolean;
 }
 
@@ -51,6 +57,10 @@ interface Wait {
 const CARE_MS = 10_000;
 /** How long a removal waits until no quorum needs the member. */
 const REMOVAL_MS = 30_000;
+/** The leader sends the whole log to each of them. */
+const NON_VOTERS_MAX = 16;
+/** In election timeouts: one for the successor to catch up, and one for its election. */
+const HAND_OVER_ELECTIONS = 2;
 
 export class ReplicaMembership {
   private readonly parts: ReplicaMembershipParts;
@@ -76,25 +86,110 @@ export class ReplicaMembership {
     }));
   }
 
-  async add(address: string): Promise<void> {
-    const url = readUrl(address);
+  async add(address: string, { votes = true }: { readonly votes?: boolean } = {}): Promise<void> {
+    const url = readUrl(String(address));
     if (typeof url !== 'string')
       throw new InvalidError(
         `No member can have this address: ${url.problem}`,
         'Write it as http://host:port.',
       );
     if (this.parts.machine.directory.list().some(({ peerUrls }) => peerUrls.includes(url))) throw taken(url);
-    await this.untilSafe(`add a member at ${url}`, (care) => care.addingVoter());
+    if (votes) await this.untilSafe(`add a member at ${url}`, (care) => care.addingVoter());
     const refusal = await this.change({
       module: 'members',
       kind: 'add',
       id: randomBytes(8).toString('hex'),
       peerUrls: [url],
-      isLearner: false,
-      learnersMax: 1,
+      isLearner: !votes,
+      learnersMax: NON_VOTERS_MAX,
     });
+    if (refusal?.code === 'tooManyLearners')
+      throw new InvalidError(
+        `The cluster has ${NON_VOTERS_MAX} members without a vote already`,
+        'Remove or promote one first.',
+      );
     // Somebody else may have added it meanwhile.
     if (refusal !== undefined) throw taken(url);
+  }
+
+  async promote(which: string): Promise<void> {
+    const { id, name, isLearner } = this.find(which);
+    if (!isLearner) return;
+    await this.untilSafe(`promote ${which}`, (care) => (name === '' ? care.addingVoter() : care.promoting()));
+    const refusal = await this.change({ module: 'members', kind: 'promote', id });
+    if (refusal?.code === 'memberNotFound')
+      throw new InvalidError(`${which} was removed meanwhile`, 'Add it again with `addMember`.');
+  }
+
+  /** Resolves when `which` leads. Without it, any other member will do. */
+  async handOver(which?: string): Promise<void> {
+    const { self, replica, tickMs } = this.parts;
+    const wanted = which === undefined ? undefined : (this.find(which).id as MemberId);
+    const before = replica.status();
+    if (wanted === undefined ? before.role !== 'leader' : before.leader === wanted) return;
+    const successor = this.successor(wanted);
+    const failure = (): Error =>
+      new SynodError(
+        'TIMEOUT',
+        `${this.nameOf(successor)} did not take over the leadership`,
+        'See in `status()` that it is connected and has caught up, and try again.',
+      );
+    replica.transferLeadership(successor);
+    const isOver = (): boolean => {
+      const { role, transferring, leader } = replica.status();
+      return !this.isConnected(successor) || (role === 'leader' ? !transferring : leader !== undefined);
+    };
+    await this.until(isOver, HAND_OVER_ELECTIONS * replica.electionTimeoutTicks * tickMs, failure);
+    const { leader = self } = replica.status();
+    if (wanted === undefined ? leader === self : leader !== wanted) throw failure();
+  }
+
+  private successor(wanted: MemberId | undefined): MemberId {
+    const status = this.parts.replica.status();
+    if (status.role !== 'leader')
+      throw new InvalidError(
+        'Only the leader can hand over',
+        status.leader === undefined
+          ? 'Wait until there is one.'
+          : `Call \`handOver\` at ${this.nameOf(status.leader)}.`,
+      );
+    if (wanted !== undefined && !status.membership.voters.includes(wanted))
+      throw new InvalidError(
+        `${this.nameOf(wanted)} does not vote, so it cannot lead`,
+        'Name a member that votes.',
+      );
+    const isFit = (id: MemberId): boolean => id === (wanted ?? id) && this.isConnected(id);
+    // Just after the leader has checked its quorum, no follower counts as active.
+    const successor = successorOf(status, isFit) ?? status.membership.voters.find(isFit);
+    if (successor !== undefined) return successor;
+    throw new InvalidError(
+      wanted === undefined ? 'No other voter is connected' : `${this.nameOf(wanted)} is not connected`,
+      'Start the member that is to lead, and try again.',
+    );
+  }
+
+  private isConnected(id: MemberId): boolean {
+    return this.parts
+      .peers()
+      .some(({ peer, connectedSinceMs }) => peer === id && connectedSinceMs !== undefined);
+  }
+
+  private nameOf(id: MemberId): string {
+    return this.parts.machine.directory.member(id)?.name || id;
+  }
+
+  /** For a survivor that was forced to be the only voter: makes the list say the same. */
+  async removeOthers(): Promise<void> {
+    const { self, machine } = this.parts;
+    await this.change({ module: 'members', kind: 'promote', id: self });
+    if (machine.directory.member(self) === undefined)
+      throw new InvalidError(
+        'This member was removed from the cluster',
+        'Recover from another survivor, or restore a backup.',
+      );
+    for (const { id } of [...machine.directory.list(), ...machine.directory.leaving()])
+      if (id !== self)
+        for (const kind of ['remove', 'retire'] as const) await this.change({ module: 'members', kind, id });
   }
 
   async remove(which: string): Promise<void> {
@@ -117,7 +212,13 @@ export class ReplicaMembership {
   }
 
   private async takeOffList(id: string, which: string): Promise<void> {
-    if (this.parts.machine.directory.list().length === 1) throw isLast(which);
+    const others = this.parts.machine.directory.list().filter((member) => member.id !== id);
+    if (others.length === 0) throw isLast(which);
+    if (others.every(({ isLearner }) => isLearner))
+      throw new InvalidError(
+        `${which} is the last member that votes`,
+        'First give another one a vote with `promoteMember`.',
+      );
     await this.untilSafe(`remove ${which}`, (care) => care.removing(id));
     const refusal = await this.change({ module: 'members', kind: 'remove', id });
     if (refusal?.code === 'lastVoter') throw isLast(which);
@@ -125,8 +226,14 @@ export class ReplicaMembership {
 
   tick(): void {
     this.keeper.tick();
+    for (const wait of this.waits) wait.ticksLeft--;
+    this.endWaits();
+  }
+
+  /** Call it after a change of leader or connections, so that nobody waits for the next tick. */
+  endWaits(): void {
     if (this.waits.length === 0) return;
-    const over = this.waits.filter((wait) => wait.isOver() || --wait.ticksLeft <= 0);
+    const over = this.waits.filter((wait) => wait.isOver() || wait.ticksLeft <= 0);
     this.waits = this.waits.filter((wait) => !over.includes(wait));
     for (const { isOver, resolve, reject, lateError } of over) isOver() ? resolve() : reject(lateError());
   }
