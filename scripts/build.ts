@@ -18,6 +18,7 @@ const out = join(root, 'dist');
 export const LIBRARIES: Readonly<Record<string, string>> = {
   index: 'packages/sdk/src/index.ts',
   consensus: 'packages/server/src/replicated/replicate.ts',
+  cores: 'packages/consensus/src/standalone/cores.ts',
   embedded: 'packages/server/src/embedded/open-member.ts',
   testing: 'packages/server/src/testing/simulated-cluster.ts',
 };
@@ -123,6 +124,12 @@ export async function bundleClient(outdir: string): Promise<void> {
   await build({ ...OPTIONS, outdir, stdin, entryNames: 'errors' });
 }
 
+/** The cores are one file for any platform. An import of one of Node's modules fails this build. */
+export async function bundleCores(outdir: string): Promise<void> {
+  const entryPoints = { cores: LIBRARIES['cores']! };
+  await build({ ...OPTIONS, outdir, entryPoints, platform: 'neutral', target: 'es2023' });
+}
+
 /**
  * A process may have several copies of the errors: in `synod`, in `synod-client` and in a bundle. All copies with the same source
  * export the classes of the one that was loaded first.
@@ -152,6 +159,7 @@ async function bundle(): Promise<void> {
   await build({ ...OPTIONS, entryPoints: ENTRIES, splitting: true, plugins: [workspace] });
   for (const name of NEVER_BUNDLED) refuseBundling(name);
   await bundleClient(out);
+  await bundleCores(out);
   // A member is one file too, except for the parts that it may not need.
   const member = { entryPoints: { start: START }, chunkNames: 'start-[hash]', splitting: true };
   await build({ ...OPTIONS, ...member, plugins: [lazyBuiltins, withoutCommands, workspace] });

@@ -9,6 +9,7 @@ import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
 import { freeBasePort } from '../packages/server/test/cli/synod-process.ts';
+import { CORE_EXAMPLES, tryBareCores } from './bare-cores.ts';
 import { application, bin, cluster, emptyDirectory, root, run, tarball } from './installed-package.ts';
 import { tryProjectKinds } from './project-kinds.ts';
 
@@ -26,6 +27,7 @@ function repository(context: TestContext): string {
 
 const PROGRAM = `import { connect, op, when } from 'synod';
 import { replicate } from 'synod/consensus';
+import { createRaft, type LogEffect } from 'synod/cores';
 import { openMember } from 'synod/embedded';
 import { type SimulatedCluster, simulateCluster } from 'synod/testing';
 
@@ -57,6 +59,7 @@ const sums = await replicate(
 );
 console.log((await sums.submit(2)).toFixed());
 await sums.close();
+createRaft({ id: 1, founders: [1], stored: [], random: Math.random }).drain() satisfies LogEffect[];
 `;
 
 const STRICTEST = {
@@ -162,6 +165,10 @@ async function tryExamples(context: TestContext, directory: string, endpoint: st
     new Example(context, { directory, endpoint, name, args });
 
   assert.match(run(directory, process.execPath, '--test', 'worker.test.ts'), /pass 2\n/);
+
+  tryBareCores(join(directory, 'node_modules', 'synod', 'dist', 'cores.js'));
+  for (const [name, printed] of Object.entries(CORE_EXAMPLES))
+    assert.equal(run(directory, process.execPath, join('cores', name)), printed);
 
   const fleet = [1, 2, 3].map(() => example('nightly-job', '* * * * * *'));
   await Promise.race(fleet.map((process) => process.says(/(cleaning up for .*\n){3}/)));

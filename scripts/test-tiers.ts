@@ -15,6 +15,7 @@ export const NAMED_FILES: Readonly<Record<string, FileKind>> = {
   'lab/test/crash-images/short-run.': 'clusters',
   'server/test/cli/runtime-settings.': 'clusters',
   'consensus/test/paxos/connectivity.': 'searches',
+  'consensus/test/standalone/': 'searches',
   'coordination/test/groups/planner.': 'searches',
   'coordination/test/keys/keyspace/keyspace-model.': 'searches',
   'lab/test/examples/': 'searches',
@@ -44,7 +45,7 @@ const STARTS_MEMBERS = /\/(start-member|open-member|replicate|synod-process)\.ts
 /** The files that need only Node, relative to the root. */
 export function testFiles(): string[] {
   const patterns = [
-    'scripts/{tidy,manual,test-runner,install,stages/*}.test.ts',
+    'scripts/{tidy,manual,cores,test-runner,install,stages/*}.test.ts',
     'packages/*/test/**/*.test.ts',
   ];
   return globSync(patterns, { cwd: ROOT }).sort();

@@ -1,6 +1,6 @@
 /**
  * The single-decree Synod protocol of the papers: proposers, acceptors and learners agree on one value (Lamport, "The
- * Part-Time Parliament" 1998, "Paxos Made Simple" 2001). It is here for readers: Multi-Paxos runs it once per slot,
+ * Part-Time Parliament" 1998, "Paxos Made Simple" 2001). `synod/cores` exports it. Multi-Paxos runs it once per slot,
  * with one phase 1 for all slots. Comments name what must survive a crash. There are no timers, disks or networks here.
  */
 
@@ -13,6 +13,7 @@ export interface SynodBallot {
   readonly proposer: number;
 }
 
+/** A value, and the ballot at which an acceptor accepted it. */
 export interface AcceptedValue {
   readonly ballot: SynodBallot;
   readonly value: string;
@@ -63,6 +64,7 @@ export class SynodAcceptor {
     return { kind: 'promise', ballot, accepted: this.accepted };
   }
 
+  /** Undefined if the ballot is too low. */
   receiveAccept({ ballot, value }: SynodAccept): SynodAccepted | undefined {
     if (!this.mayTake(ballot)) return undefined;
     // Accepting a ballot also promises it. Otherwise a lower ballot could be promised afterwards.
@@ -85,8 +87,8 @@ export class SynodProposer {
   round = 0;
   /** Promises for the newest ballot, by acceptor. */
   private promises = new Map<number, SynodPromise>();
-  /** Whether it proposed a value at the newest ballot. It never proposes a second one there (P2). */
-  private hasProposed = false;
+  /** Whether it may have proposed at the newest ballot, also before a restart. It never proposes a second value there (P2). */
+  private hasProposed = true;
 
   constructor(options: { proposer: number; acceptorCount: number; wish: string }) {
     this.proposer = options.proposer;
@@ -94,6 +96,7 @@ export class SynodProposer {
     this.wish = options.wish;
   }
 
+  /** Its newest ballot. */
   get ballot(): SynodBallot {
     return { round: this.round, proposer: this.proposer };
   }
@@ -139,6 +142,7 @@ export class SynodLearner {
     this.acceptorCount = acceptorCount;
   }
 
+  /** Counts an acceptance, and sets `chosen` at a quorum. */
   receiveAccepted(acceptor: number, { ballot, value }: SynodAccepted): void {
     const key = `${ballot.round}.${ballot.proposer}`;
     const acceptors = (this.acceptors.get(key) ?? new Set()).add(acceptor);

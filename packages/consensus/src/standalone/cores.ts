@@ -1,0 +1,32 @@
+/** `synod/cores`: the consensus algorithms alone, for programs that bring their own transport and storage. Every export is a promise. */
+import type { LogCore, LogCoreOptions } from './log-core.ts';
+import { StandaloneCore } from './standalone-core.ts';
+
+export {
+  type AcceptedValue,
+  type SynodAccept,
+  type SynodAccepted,
+  SynodAcceptor,
+  type SynodBallot,
+  SynodLearner,
+  type SynodPrepare,
+  type SynodPromise,
+  SynodProposer,
+} from '../paxos/synod.ts';
+export type { LogCore, LogCoreOptions, LogCoreStatus, LogEffect, LogMembers } from './log-core.ts';
+
+/**
+ * One member of a log that Raft replicates.
+ * @throws if an option is out of range, or `stored` is not what this member wrote
+ */
+export function createRaft(options: LogCoreOptions): LogCore {
+  return new StandaloneCore('raft', options);
+}
+
+/**
+ * One member of a log that Multi-Paxos replicates.
+ * @throws if an option is out of range, or `stored` is not what this member wrote
+ */
+export function createMultiPaxos(options: LogCoreOptions): LogCore {
+  return new StandaloneCore('paxos', options);
+}
