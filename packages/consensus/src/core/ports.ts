@@ -128,6 +128,19 @@ export interface StateMachine {
   readonly partialImages?: PartialImages | undefined;
 }
 
+/**
+ * A state machine that takes its time. The replica waits for `done` before it passes more, and captures only between two batches. A
+ * machine that fails in a batch never calls back, and its owner stops the replica.
+ */
+export interface AsyncStateMachine extends Omit<StateMachine, 'apply' | 'beginRestore'> {
+  /** Calls back, never before it has returned, when all entries are applied. */
+  applyAll(entries: readonly Entry[], done: () => void): void;
+  /** Replaces the whole state, durably. Reading a piece may throw MalformedBytes or DiskFailure, which the machine passes to `done`. */
+  restoreFrom(index: LogIndex, pieces: Iterable<Uint8Array>, done: (error: Error | undefined) => void): void;
+}
+
+export type AnyStateMachine = StateMachine | AsyncStateMachine;
+
 /** Images that leave out what their receiver has. `beginRestore` takes them too. */
 export interface PartialImages {
   /** Finds out what a member holds durably. Calls back with what replaces `capture` for it, or with undefined. */
@@ -140,6 +153,8 @@ export interface StateImage {
   readonly index: LogIndex;
   /** The next piece, at most about 64 KiB, or undefined at the end. */
   next(): Uint8Array | undefined;
+  /** Asked before each `next`. True: the piece is not there yet, and the image calls the latest `resume` when it is. */
+  waits?(resume: () => void): boolean;
   close(): void;
 }
 

@@ -6,7 +6,15 @@
 
 import type { CoreStatus } from '../core/core.ts';
 import type { SnapshotMeta } from '../core/effects.ts';
-import type { Clock, Disk, DiskError, StateMachine } from '../core/ports.ts';
+import type {
+  AnyStateMachine,
+  AsyncStateMachine,
+  Clock,
+  Disk,
+  DiskError,
+  StateMachine,
+  StateRestore,
+} from '../core/ports.ts';
 import { successorOf } from '../core/successor.ts';
 import { DiskFailure, describeDiskError } from '../journal/journal-error.ts';
 import { assert } from '../vocabulary/assert.ts';
@@ -15,14 +23,14 @@ import { allMembers } from '../vocabulary/membership.ts';
 import type { GroupNumber, LogIndex, MemberId, Ticket } from '../vocabulary/numbers.ts';
 import { APPLY_ENTRIES_PER_TURN } from './limits.ts';
 import type { ElectionTimeout } from './patience-gauge.ts';
-import { readWholeFile, snapshotNameIndex, snapshotPath } from './snapshot-files.ts';
+import { piecesOfFile, readWholeFile, snapshotNameIndex, snapshotPath } from './snapshot-files.ts';
 
 type Task =
   | { readonly kind: 'apply'; readonly entries: readonly Entry[]; next: number }
   | { readonly kind: 'restore'; readonly meta: SnapshotMeta; readonly after: Ticket };
 
 export interface MachineDriverPorts {
-  readonly machine: StateMachine;
+  readonly machine: AnyStateMachine;
   readonly disk: Disk;
   readonly clock: Clock;
   readonly group: GroupNumber;
@@ -69,7 +77,10 @@ export class MachineDriver {
 
   /** Whether the state is exactly that of the last index reported by `applied`. */
   get isIdle(): boolean {
-    return this.tasks.length === 0 && this.awaited === undefined;
+    if (this.awaited !== undefined) return false;
+    // Under load, the next batch of a slow machine always waits.
+    const isBetweenBatches = 'applyAll' in this.ports.machine && !this.busy;
+    return isBetweenBatches ? this.tasks.every(({ kind }) => kind === 'apply') : this.tasks.length === 0;
   }
 
   /** Whether a snapshot is being restored. */
@@ -84,6 +95,10 @@ export class MachineDriver {
   /** True while this member waits for a state file and none has arrived. */
   wantsState(): boolean {
     return this.awaited !== undefined && this.awaited.arrived === undefined;
+  }
+
+  awaitState(): void {
+    this.awaited ??= { arrived: undefined };
   }
 
   /** A state file has arrived. Its index is not below the beginning of the log. */
@@ -124,9 +139,12 @@ export class MachineDriver {
       if (this.awaited !== undefined && !this.mayGoOnWithout(this.awaited)) return;
       const task = this.tasks[0];
       if (task === undefined) return;
-      if (task.kind === 'apply') this.applySome(task);
-      else if (task.after <= this.ports.durableTicket()) this.restoreAll(task.meta);
-      else return;
+      const { machine } = this.ports;
+      if (task.kind === 'restore') {
+        if (task.after > this.ports.durableTicket()) return;
+        this.restoreAll(task.meta);
+      } else if ('applyAll' in machine) this.applyBatch(machine);
+      else this.applySome(machine, task);
     }
   }
 
@@ -164,9 +182,8 @@ export class MachineDriver {
   }
 
   /** The machine may stop early, even within an entry. The rest follows in the next turn. */
-  private applySome(task: Extract<Task, { kind: 'apply' }>): void {
+  private applySome(machine: StateMachine, task: Extract<Task, { kind: 'apply' }>): void {
     const slice = task.entries.slice(task.next, task.next + APPLY_ENTRIES_PER_TURN);
-    const { machine, clock } = this.ports;
     // After a restart the state may already hold the first entries.
     const before = machine.appliedIndex;
     const isFresh = slice.every((entry) => entry.index > before);
@@ -175,14 +192,38 @@ export class MachineDriver {
     const held = slice.findLast((entry) => entry.index <= machine.appliedIndex);
     if (held !== undefined) task.next += held.index - slice[0]!.index + 1;
     if (task.next >= task.entries.length) this.tasks.shift();
-    else {
-      this.busy = true;
-      clock.defer(() => {
-        this.busy = false;
-        this.pump();
-      });
-    }
+    else this.pauseForTurn();
     if (held !== undefined) this.ports.applied(held.index);
+  }
+
+  /** What was committed during one batch becomes the next batch. */
+  private applyBatch(machine: AsyncStateMachine): void {
+    const batch: Entry[] = [];
+    while (this.tasks[0]?.kind === 'apply' && batch.length < APPLY_ENTRIES_PER_TURN) {
+      const task = this.tasks[0];
+      const slice = task.entries.slice(task.next, task.next + APPLY_ENTRIES_PER_TURN - batch.length);
+      batch.push(...slice);
+      task.next += slice.length;
+      if (task.next >= task.entries.length) this.tasks.shift();
+    }
+    const last = batch.at(-1);
+    if (last === undefined) return;
+    this.busy = true;
+    const fresh = batch.filter(({ index }) => index > machine.appliedIndex);
+    machine.applyAll(fresh, () => {
+      if (this.stopped) return;
+      this.busy = false;
+      this.ports.applied(last.index);
+      if (!this.busy && this.tasks.length > 0) this.pauseForTurn();
+    });
+  }
+
+  private pauseForTurn(): void {
+    this.busy = true;
+    this.ports.clock.defer(() => {
+      this.busy = false;
+      this.pump();
+    });
   }
 
   private restoreAll(meta: SnapshotMeta): void {
@@ -216,19 +257,27 @@ export function restoreFromFile(
   path: string,
   done: (failure: string | undefined, diskError?: DiskError) => void,
 ): void {
-  let restore: ReturnType<StateMachine['beginRestore']> | undefined;
+  let restore: StateRestore | undefined;
   const index = snapshotNameIndex(path.slice(path.lastIndexOf('/') + 1), ports.group);
   assert(index !== undefined, 'a state is restored from a verified snapshot file');
   const fail = (detail: string, diskError?: DiskError): void =>
     done(`the snapshot file ${path} cannot be restored: ${detail}`, diskError);
+  const { machine } = ports;
+  if ('restoreFrom' in machine) {
+    machine.restoreFrom(index, piecesOfFile(ports, path), (error) => {
+      if (error === undefined) done(undefined);
+      else fail(error.message, error instanceof DiskFailure ? error.diskError : undefined);
+    });
+    return;
+  }
   readWholeFile(ports, path, {
     piece: (bytes) => {
-      restore ??= ports.machine.beginRestore(index);
+      restore ??= machine.beginRestore(index);
       restore.write(bytes);
     },
     end: () => {
       try {
-        restore ??= ports.machine.beginRestore(index);
+        restore ??= machine.beginRestore(index);
         restore.finish((error) =>
           done(error && `the state of ${path} could not be made durable: ${error.message}`),
         );

@@ -8,13 +8,13 @@ import type { Effect, LogRecord } from '../core/effects.ts';
 import { sendMessage } from '../core/links.ts';
 import type { PeerMessage } from '../core/messages.ts';
 import type {
+  AnyStateMachine,
   Clock,
   Disk,
   DiskError,
   Lane,
   Observer,
   StateImage,
-  StateMachine,
   Transport,
 } from '../core/ports.ts';
 import type { Journal } from '../journal/journal.ts';
@@ -54,7 +54,7 @@ export interface ReplicaOptions {
   readonly transport: Transport;
   /** The group of the core and the journal. Default: group 0. */
   readonly group?: GroupNumber;
-  readonly machine: StateMachine;
+  readonly machine: AnyStateMachine;
   readonly observer: Observer;
   readonly electionTimeoutTicks: number;
   /** Milliseconds between two ticks, as intended by the owner. */
@@ -277,6 +277,11 @@ export class Replica implements ReplicaApi {
   trimAll(done: () => void): void {
     if (this.driver.isIdle && !this.ended) this.trimmer.trimAll(done);
     else done();
+  }
+
+  /** As the option `awaitsState`, for an asynchronous machine that gives up its state at the end of a batch. */
+  awaitState(): void {
+    this.driver.awaitState();
   }
 
   status(): ReplicaStatus {
@@ -519,6 +524,7 @@ export class Replica implements ReplicaApi {
     this.queue.retry();
     if (this.queue.isReady || this.feed?.hasChildren) this.scheduleTurn();
     this.stepper.run({ kind: 'applied', index });
+    if ('applyAll' in this.options.machine) this.snapshots.mayCapture();
     this.trimmer.consider();
   }
 

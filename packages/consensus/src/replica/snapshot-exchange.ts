@@ -1,7 +1,7 @@
 /** Manages snapshot files while a replica runs: sending, receiving and removing them. */
 
 import type { SnapshotMeta } from '../core/effects.ts';
-import type { Clock, Disk, DiskError, Observer, StateMachine, Transport } from '../core/ports.ts';
+import type { AnyStateMachine, Clock, Disk, DiskError, Observer, Transport } from '../core/ports.ts';
 import { type GroupNumber, type LogIndex, logIndex, type MemberId } from '../vocabulary/numbers.ts';
 import type { ElectionTimeout } from './patience-gauge.ts';
 import type { ReplicaActivity } from './replica-api.ts';
@@ -18,7 +18,7 @@ export interface SnapshotExchangePorts {
   readonly transport: Transport;
   readonly group: GroupNumber;
   readonly observer: Observer;
-  readonly machine: StateMachine;
+  readonly machine: AnyStateMachine;
   readonly patience: ElectionTimeout;
   readonly incarnation: number;
   readonly capture: SnapshotSenderPorts['capture'];
@@ -132,6 +132,11 @@ export class SnapshotExchange {
 
   tick(): void {
     this.sender.tick();
+  }
+
+  /** The state can be captured now. */
+  mayCapture(): void {
+    this.sender.assignFiles();
   }
 
   isSendingTo(to: MemberId): boolean {

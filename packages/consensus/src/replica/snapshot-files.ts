@@ -81,6 +81,12 @@ export function readWholeFile(ports: SealPorts, path: string, visitor: FileVisit
   turn();
 }
 
+/** For a reader that sets its own pace. @throws MalformedBytes or DiskFailure */
+export function* piecesOfFile({ disk, group }: SealPorts, path: string): Generator<Uint8Array> {
+  const reader = new SnapshotFileReader(disk, path, group);
+  for (let piece = reader.next(); piece !== undefined; piece = reader.next()) yield piece;
+}
+
 /** Reads one turn's amount. Returns the meta at the end of the file, otherwise undefined. */
 function readSome(reader: SnapshotFileReader, visitor: FileVisitor): SnapshotMeta | undefined {
   for (let bytes = 0; bytes < SNAPSHOT_BYTES_PER_TURN; ) {
@@ -186,6 +192,7 @@ export class SnapshotProduction {
   private encodeSome(): void {
     const stopAt = this.encoder.offset + SNAPSHOT_BYTES_PER_TURN;
     while (this.encoder.offset < stopAt && this.writingBytes < SNAPSHOT_WRITING_BYTES_MAX) {
+      if (this.awaitsPiece()) return;
       const piece = this.image.next();
       if (piece === undefined) {
         this.encoded = true;
@@ -197,8 +204,13 @@ export class SnapshotProduction {
     }
   }
 
+  private awaitsPiece(): boolean {
+    return this.image.waits?.(() => this.continueLater()) === true;
+  }
+
   private continueLater(): void {
     if (this.scheduled || this.encoded || this.writingBytes >= SNAPSHOT_WRITING_BYTES_MAX) return;
+    if (this.awaitsPiece()) return;
     this.scheduled = true;
     this.clock.defer(() => this.turn());
   }

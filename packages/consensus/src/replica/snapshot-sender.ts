@@ -202,7 +202,8 @@ export class SnapshotSender {
     }
   }
 
-  private assignFiles(): void {
+  /** Gives each transfer a file, or begins to make one. */
+  assignFiles(): void {
     if (this.stopped) return;
     for (const transfer of this.transfers.values()) {
       if (transfer.file !== undefined || transfer.image === 'planning') continue;

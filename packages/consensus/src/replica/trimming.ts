@@ -5,7 +5,7 @@
  */
 
 import type { ConsensusCore } from '../core/core.ts';
-import type { StateMachine } from '../core/ports.ts';
+import type { AnyStateMachine } from '../core/ports.ts';
 import type { Journal } from '../journal/journal.ts';
 import { type LogIndex, logIndex } from '../vocabulary/numbers.ts';
 import {
@@ -80,7 +80,7 @@ export function trimTarget(
 export interface LogTrimmerPorts {
   readonly core: ConsensusCore;
   readonly journal: Journal;
-  readonly machine: StateMachine;
+  readonly machine: AnyStateMachine;
   readonly options: TrimmingOptions;
   /** The index last reported to the core as applied. */
   appliedIndex(): LogIndex;
