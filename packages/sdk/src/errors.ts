@@ -58,11 +58,12 @@ export class UnreachableError extends SynodError {
 /** The cluster did not answer in time. Nothing was changed. */
 export class TimeoutError extends SynodError {
   override readonly name = 'TimeoutError';
-  constructor(what: string, options?: ErrorOptions) {
+  constructor(what: string, options?: ErrorOptions & { readonly remedy?: string }) {
     super(
       'TIMEOUT',
       what,
-      'Nothing was changed, so try again. If this persists, check whether the cluster has a leader (synod endpoint status).',
+      options?.remedy ??
+        'Nothing was changed, so try again. If this persists, check whether the cluster has a leader (synod endpoint status).',
       options,
     );
   }
@@ -138,11 +139,12 @@ export class TooLargeError extends SynodError {
 /** The cluster has no space left, or receives too many requests. */
 export class ExhaustedError extends SynodError {
   override readonly name = 'ExhaustedError';
-  constructor(what: string, options?: ErrorOptions) {
+  constructor(what: string, options?: ErrorOptions & { readonly remedy?: string }) {
     super(
       'EXHAUSTED',
       what,
-      'If space is exhausted, compact, defragment and disarm the alarm (synod alarm list). If requests are too frequent, slow down.',
+      options?.remedy ??
+        'If space is exhausted, compact, defragment and disarm the alarm (synod alarm list). If requests are too frequent, slow down.',
       options,
     );
   }

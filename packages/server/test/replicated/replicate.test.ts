@@ -48,8 +48,8 @@ for (const protocol of PROTOCOLS) {
     assert.equal(await members[1]!.ask('changes'), 16_001);
     // A member whose state file is damaged gets the state from the others.
     await members[0]!.close();
-    const file = join(options[0]!.dataDirectory, 'state.json');
-    writeFileSync(file, readFileSync(file, 'utf8').replace('"changes":', '"charges":'));
+    const file = join(options[0]!.dataDirectory, 'state.bin');
+    writeFileSync(file, readFileSync(file, 'latin1').replace('changes', 'charges'), 'latin1');
     members[0] = await replicate(counter(), options[0]!);
     assert.equal(await members[0].ask('changes'), 16_001);
   });

@@ -72,12 +72,12 @@ test('a member with other `peers` than the rest is told', async (context) => {
   );
 });
 
-test('a command that is no JSON, or too long', async (context) => {
+test('a command that is no data, or too long', async (context) => {
   const [options] = await optionsOf(context, 'raft', 1);
   const member = await replicate({ ...counter(), apply: (given: unknown) => given }, options!);
   context.after(() => member.close());
-  await assert.rejects(member.submit(undefined), /The command is not JSON/);
-  await assert.rejects(member.submit('x'.repeat(9_000_000)), /The command has 9000002 bytes\. Keep it below/);
+  await assert.rejects(member.submit(undefined), /The command is of type undefined/);
+  await assert.rejects(member.submit('x'.repeat(9_000_000)), /The command has 9000005 bytes\. Keep it below/);
   assert.equal(await member.submit(null), null);
 });
 

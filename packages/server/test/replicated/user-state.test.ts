@@ -15,15 +15,14 @@ test('a member that is opened again in the same process applies no command twice
   await assert.rejects(first.ask('value'), { code: 'CLOSED' });
 });
 
-test('a state that JSON would lose, asynchronous functions and misspelt options are refused at the start', async (context) => {
+test('a state that is no data, asynchronous functions and misspelt options are refused at the start', async (context) => {
   const [options] = await optionsOf(context, 'raft', 1);
   const refuses = (functions: object, more: object, message: RegExp) =>
     assert.rejects(
       replicate({ ...counter(), ...functions }, { ...options!, ...more }).then((member) => member.close()),
       { code: 'INVALID', message },
     );
-  await refuses({ save: () => ({ votes: new Map() }) }, {}, /`save` is not JSON: `votes` is a Map/);
-  await refuses({ save: () => ({ least: 1 / 0 }) }, {}, /`least` is Infinity/);
+  await refuses({ save: () => ({ votes: new WeakMap() }) }, {}, /A WeakMap cannot be stored/);
   await refuses({ apply: async () => 1 }, {}, /`apply` is asynchronous/);
   await refuses({}, { protocol: 'Raft' }, /`protocol` is Raft/);
   await refuses({}, { join: true }, /no option `join`/);
@@ -34,13 +33,13 @@ test('a state that can no longer be saved stops the member, and its commands sta
   const [options] = await optionsOf(context, 'raft', 1);
   const functions = counter();
   await using member = await replicate(functions, { ...options!, electionTimeoutMs: 3_000 });
-  functions.save = () => new Set() as never;
+  functions.save = () => ({ votes: new WeakSet() }) as never;
   let answered = 0;
   await assert.rejects(async () => {
     for (; answered < 20_000; answered += 1_000)
       await Promise.all(Array.from({ length: 1_000 }, () => member.submit({ add: 1 })));
   });
-  assert.match(await member.failed, /`save` is not JSON/);
+  assert.match(await member.failed, /A WeakSet cannot be stored/);
   await member.close();
   await using corrected = await replicate(counter(), options!);
   assert.ok((await corrected.ask('value')) >= answered);

@@ -1,313 +1,391 @@
 /**
- * An application's own state, as the replica sees it. Commands, results and the saved state are JSON, and the state is kept in one
- * file that is written anew from time to time; the journal has what came since.
+ * An application's machine as the replica sees it: when it is applied, saved, copied and replaced. These jobs run one at a time, and reads
+ * run between them.
  */
-
-import { existsSync, mkdirSync, readFileSync } from 'node:fs';
-import { open, rename } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import {
-  ByteReader,
-  ByteWriter,
-  crc32c,
-  decodeEnvelope,
+  type AsyncStateMachine,
+  assert,
+  type Disk,
   type Entry,
+  JOURNAL_DIRECTORY,
   type LogIndex,
   logIndex,
   MalformedBytes,
   NO_INDEX,
   type StateImage,
-  type StateMachine,
-  type StateRestore,
 } from '@synod/consensus';
-import { TABLE, type Table } from '@synod/coordination/backend/backend.ts';
-import { MemoryBackend } from '@synod/coordination/backend/memory-backend.ts';
-import { Origins } from '@synod/coordination/machine/origins.ts';
-import type { MemberCommand, MemberFailure } from '@synod/coordination/members/member-commands.ts';
-import { MemberDirectory } from '@synod/coordination/members/member-directory.ts';
-import { membersModule } from '@synod/coordination/members/members-module.ts';
 import type { MemberFacts } from '@synod/coordination/state/values.ts';
-import { syncNames } from '@synod/network/files/durable-files.ts';
-import { toJson } from '@synod/sdk/argument-checks.ts';
-import { InvalidError } from '@synod/sdk/errors.ts';
+import { ClosedError, InvalidError } from '@synod/sdk/errors.ts';
+import { type AnyMachine, Application } from './application.ts';
+import { ClusterRecord } from './cluster-record.ts';
+import { type Difference, describeDifference } from './comparison.ts';
+import { type ApplierPorts, EntryApplier } from './entry-applier.ts';
+import {
+  type ImageHead,
+  imageOf,
+  jsonImageOf,
+  type OpenedImage,
+  openImage,
+  type Pieces,
+  piecesOfValue,
+} from './images.ts';
+import { ENTRY_OVERHEAD_BYTES, PIECE_BYTES, SMALL_STATE_BYTES, UNSAVED_LOG_BYTES_MAX } from './limits.ts';
+import { StateFiles } from './state-files.ts';
+import type { Awaitable } from './state-machines.ts';
+import type { OnLoss } from './value-shapes.ts';
 
-/** What an application gives. All four run at every member, so they may use nothing but their arguments and the state. */
-export interface MachineFunctions<Command, Result, Query, Answer, Saved> {
-  /** Changes the state. The same commands in the same order must lead to the same state: no clock, no randomness. */
-  apply(command: Command): Result;
-  /** Answers a question without changing the state. */
-  read(query: Query): Answer;
-  /** The whole state, as JSON can hold it: no Map, no Set, no NaN. */
-  save(): Saved;
-  /** Replaces the state by a saved one. */
-  load(saved: Saved): void;
-}
-
-/**
- * `repeated`: the command had taken effect before, and its result is gone. It was in a state that this member got from another one.
- */
-export type Applied<Result> =
-  | { readonly kind: 'done'; readonly result: Result }
-  | { readonly kind: 'members'; readonly failure: MemberFailure | undefined }
-  | { readonly kind: 'thrown'; readonly error: unknown }
-  | { readonly kind: 'repeated' };
-
-type Origin = Pick<ReturnType<typeof decodeEnvelope>, 'member' | 'incarnation' | 'sequence'>;
-
-/** Rows of a table, in base64. */
-type SavedRows = readonly (readonly [key: string, value: string])[];
-
-interface SavedFile<Saved> {
-  readonly version: 1 | 2;
-  readonly index: number;
-  /** Recognize repeated proposals. */
-  readonly origins: SavedRows;
-  /** The members, as far as they differ from the founders. Not in version 1. */
-  readonly members?: SavedRows;
-  readonly state: Saved;
-}
-
-const VERSION = 2;
-const PIECE_BYTES = 64 * 1024;
-/** The first byte of a command that changes the members. No JSON text begins with it. */
-const CHANGES_MEMBERS = 1;
-
-/** A change of the members as the body of a proposal. */
-export function memberCommandBody(command: MemberCommand): Uint8Array {
-  const writer = new ByteWriter();
-  writer.u8(CHANGES_MEMBERS);
-  membersModule.write(writer, command);
-  return writer.finish();
-}
-
-export interface UserMachineParts<Command, Result, Query, Answer, Saved> {
-  readonly functions: MachineFunctions<Command, Result, Query, Answer, Saved>;
-  /** The path of the file with the state. */
-  readonly file: string;
-  /** The founding members. The same list on every member, even on one that joined later. */
+export interface UserMachineParts extends ApplierPorts {
+  readonly machine: AnyMachine;
+  /** For the `open` of a machine on disk. */
+  readonly machineDirectory: string;
+  readonly disk: Disk;
   readonly founders: readonly MemberFacts[];
-  readonly applied: (origin: Origin, outcome: Applied<Result>) => void;
-  readonly membersChanged: () => void;
+  readonly onLoss: OnLoss;
+  /** A batch was applied, or the state was replaced. */
+  readonly advanced: () => void;
+  /** Called at the end of a batch, when the state is durably marked as unusable. */
+  readonly differs: (difference: Difference) => void;
+  readonly failed: (error: Error) => void;
 }
 
-export class UserMachine<Command, Result, Query, Answer, Saved> implements StateMachine {
+/** The state at one index. Its reader calls `end`, also after a failure. */
+export interface MachineImage {
+  readonly index: LogIndex;
+  readonly pieces: Pieces;
+  readonly isJson: boolean;
+  end(): Promise<void>;
+}
+
+export class UserMachine implements AsyncStateMachine {
   appliedIndex: LogIndex = NO_INDEX;
+  /** The index of the state file. A machine on disk is never behind it (RM6). */
   durableIndex: LogIndex = NO_INDEX;
-  /** The file with the state was damaged. The state has to come from another member. */
-  readonly isDamaged: boolean;
-  readonly directory: MemberDirectory;
-  private readonly parts: UserMachineParts<Command, Result, Query, Answer, Saved>;
-  private readonly rows = new MemoryBackend();
-  private readonly origins = new Origins(this.rows);
-  /** The latest write of the file. A state from another member may arrive while an older one is written. */
+  /** Why the state must be replaced by another member's, or undefined. */
+  whyUnusable: string | undefined;
+  readonly application: Application;
+  readonly record: ClusterRecord;
+  readonly applier: EntryApplier;
+  private readonly parts: UserMachineParts;
+  private readonly files: StateFiles;
+  /** The end of the last job, and the reads that have not ended. Neither rejects. */
+  private lastJob: Promise<unknown> = Promise.resolve();
+  private readonly reads = new Set<Promise<unknown>>();
+  /** The last write of the state file. Commands are applied meanwhile. */
   private writing: Promise<void> = Promise.resolve();
+  private savedBytes = 0;
+  private unsavedLogBytes = 0;
+  /** A job has failed halfway, so the state belongs to no index. Nothing may read or commit it. */
+  private failure: Error | undefined;
+  private isClosing = false;
 
-  /** Loads the state from its file, if there is one. */
-  constructor(parts: UserMachineParts<Command, Result, Query, Answer, Saved>) {
+  constructor(parts: UserMachineParts) {
     this.parts = parts;
-    this.directory = new MemberDirectory({
-      backend: this.rows,
-      founders: parts.founders,
-      changed: () => undefined,
-      // Only members propose changes here, and there are no alarms.
-      rights: { refusalOfRoot: () => undefined },
-      alarms: { forget: () => undefined },
+    this.application = new Application(parts.machine);
+    this.record = new ClusterRecord(parts.founders);
+    this.applier = new EntryApplier(this.application, this.record, parts);
+    this.files = new StateFiles(parts.disk);
+  }
+
+  get directory(): ClusterRecord['directory'] {
+    return this.record.directory;
+  }
+
+  /** After a start, a machine on disk is ahead of the record until the log is replayed. */
+  get isSettled(): boolean {
+    return this.whyUnusable === undefined && this.appliedIndex >= this.applier.machineIndex;
+  }
+
+  open(): Promise<void> {
+    return this.change(async () => {
+      const { files, applier, application, parts } = this;
+      applier.machineIndex = await application.open(parts.machineDirectory);
+      const problem = await this.loadFile();
+      const why = files.whyUnusable ?? problem;
+      if (why === undefined) applier.recalled = await files.readOutcomes(parts.clock);
+      else this.giveUp(why);
     });
-    this.directory.load();
-    mkdirSync(dirname(parts.file), { recursive: true, mode: 0o700 });
-    this.isDamaged = !this.loadFile();
-    this.durableIndex = this.appliedIndex;
   }
 
-  /**
-   * Saves the state before the first command, so that every later start calls `load`. Otherwise a member that is opened again in the
-   * same process would replay its journal on a state that has these commands already.
-   * @throws InvalidError (as a rejection) if the state is not JSON
-   */
-  async saveFirstState(): Promise<void> {
-    if (!existsSync(this.parts.file)) await this.save();
+  /** Instead of `open`: takes the state of a backup, without the members of its cluster. @returns its index */
+  adopt(pieces: Pieces): Promise<LogIndex> {
+    return this.change(async () => {
+      const image = await this.openImage(pieces);
+      await this.application.open(this.parts.machineDirectory);
+      const head = { ...image.head, origins: [], members: [], comparison: undefined, isPastJson: true };
+      await this.replace({ ...image, head });
+      return this.appliedIndex;
+    });
   }
 
-  /** Resolves when the file is no longer being written. */
-  async idle(): Promise<void> {
-    await this.writing.catch(() => undefined);
+  /** From now on the replica sees a machine without a state. */
+  giveUp(why: string): void {
+    this.whyUnusable = why;
+    this.appliedIndex = NO_INDEX;
+    this.durableIndex = NO_INDEX;
+    this.applier.machineIndex = 0;
   }
 
-  /** @returns false if the file is damaged */
-  private loadFile(): boolean {
-    const bytes = readIfThere(this.parts.file);
-    if (bytes === undefined) return true;
-    try {
-      this.replace(savedIn<Saved>(bytes));
-      return true;
-    } catch (error) {
-      if (error instanceof MalformedBytes) return false;
-      throw error;
-    }
+  applyAll(entries: readonly Entry[], done: () => void): void {
+    this.inBackground(async () => {
+      await this.applier.apply(entries);
+      for (const { payload } of entries) this.unsavedLogBytes += payload.length + ENTRY_OVERHEAD_BYTES;
+      this.appliedIndex = entries.at(-1)?.index ?? this.appliedIndex;
+      const { difference } = this.applier;
+      if (difference !== undefined && this.whyUnusable === undefined) {
+        this.whyUnusable = `it differs from the other members in ${describeDifference(difference)}`;
+        await this.writing;
+        await this.files.markUnusable(this.whyUnusable);
+        this.parts.differs(difference);
+      }
+      done();
+      this.parts.advanced();
+    });
   }
 
-  /** The start of a peer that its last applied command came from. */
-  latestIncarnation(peer: string): number | undefined {
-    return this.origins.latestIncarnation(peer);
+  /** Runs between two jobs, together with other reads. */
+  read<Answer>(read: () => Awaitable<Answer>): Promise<Answer> {
+    const answer = this.lastJob.then(read);
+    const forget = (): boolean => this.reads.delete(ended);
+    const ended: Promise<unknown> = answer.then(forget, forget);
+    this.reads.add(ended);
+    return answer;
   }
 
-  read(query: Query): Answer {
-    return this.parts.functions.read(query);
+  /** Limits what a machine on disk must replay after a crash. */
+  commitSoon(): void {
+    if (this.applier.uncommitted.length > 0) this.inBackground(() => this.commit());
   }
 
-  apply(entries: readonly Entry[]): void {
-    for (const { index, kind, payload } of entries) {
-      this.appliedIndex = index;
-      if (kind !== 'command') continue;
-      const envelope = decodeEnvelope(payload);
-      const isNew = this.origins.admit(envelope);
-      // Logs of the first builds have commands without content, by which a member announced its start.
-      if (envelope.body.length > 0)
-        this.parts.applied(envelope, isNew ? this.outcome(envelope.body) : { kind: 'repeated' });
-    }
-  }
-
-  private outcome(body: Uint8Array): Applied<Result> {
-    if (body[0] === CHANGES_MEMBERS) return this.changeMembers(new ByteReader(body.subarray(1)));
-    const command = JSON.parse(Buffer.from(body).toString()) as Command;
-    try {
-      return { kind: 'done', result: this.parts.functions.apply(command) };
-    } catch (error) {
-      return { kind: 'thrown', error };
-    }
-  }
-
-  private changeMembers(reader: ByteReader): Applied<Result> {
-    const failure = this.directory.change(membersModule.read(reader, reader.u8()));
-    this.parts.membersChanged();
-    return { kind: 'members', failure };
-  }
-
+  /** A large state is saved only when the log has grown in proportion. Until then `durableIndex` stays, and so does the log. */
   persist(done: (error: Error | undefined) => void): void {
-    this.save().then(() => done(undefined), done);
+    const dueBytes =
+      this.savedBytes <= SMALL_STATE_BYTES ? 0 : Math.min(this.savedBytes, UNSAVED_LOG_BYTES_MAX);
+    if (this.unsavedLogBytes < dueBytes) done(undefined);
+    else
+      this.inBackground(async () => {
+        if (this.appliedIndex > NO_INDEX && this.appliedIndex >= this.applier.machineIndex)
+          await this.beginSave();
+        this.writing.then(() => done(undefined), done);
+      });
   }
 
-  private async save(): Promise<void> {
-    await this.writeInTurn(this.bytes(), this.appliedIndex);
+  /** The whole state, once the jobs before have ended. If the machine cannot give it, the member goes on. */
+  image(check: () => void = () => undefined): Promise<MachineImage> {
+    return this.alone(async () => {
+      check();
+      await this.commit().catch((error) => Promise.reject(this.fail(error)));
+      return await this.encode({ withStream: true });
+    });
   }
 
   capture(): StateImage {
-    const bytes = this.bytes();
-    let at = 0;
-    return {
-      index: this.appliedIndex,
-      next: () => {
-        if (at >= bytes.length) return undefined;
-        const piece = bytes.subarray(at, at + PIECE_BYTES);
-        at += piece.length;
-        return piece;
-      },
-      close: () => undefined,
-    };
-  }
-
-  beginRestore(index: LogIndex): StateRestore {
-    const pieces: Uint8Array[] = [];
-    return {
-      write: (piece) => void pieces.push(Uint8Array.from(piece)),
-      finish: (done) => {
-        const bytes = Buffer.concat(pieces);
-        const saved = savedIn<Saved>(bytes);
-        if (saved.index !== index) throw new MalformedBytes(`a state of entry ${saved.index}, not ${index}`);
-        this.replace(saved);
-        this.writeInTurn(bytes, index).then(() => done(undefined), done);
-      },
-      abort: () => undefined,
-    };
-  }
-
-  private bytes(): Buffer {
-    this.origins.store();
-    // Otherwise the backend would remember every write since the start.
-    this.rows.commit(() => undefined);
-    const saved: SavedFile<Saved> = {
-      version: VERSION,
-      index: this.appliedIndex,
-      origins: this.savedRows(TABLE.origins),
-      members: this.savedRows(TABLE.members),
-      state: this.parts.functions.save(),
-    };
-    if (saved.state === undefined)
-      throw new InvalidError('`save` returned nothing', 'Return the whole state.');
-    const text = Buffer.from(toJson('The result of `save`', saved));
-    return Buffer.concat([Buffer.from(checksumOf(text)), text]);
-  }
-
-  private savedRows(table: Table): SavedRows {
-    return [...this.rows.scan(table, {})].map(({ key, value }) => [base64(key), base64(value)]);
-  }
-
-  private replace({ index, origins, members = [], state }: SavedFile<Saved>): void {
-    const replacement = this.rows.beginReplace();
-    const put = (table: Table, rows: SavedRows): void => {
-      for (const [key, value] of rows)
-        replacement.put(table, Buffer.from(key, 'base64'), Buffer.from(value, 'base64'));
-    };
-    put(TABLE.origins, origins);
-    put(TABLE.members, members);
-    replacement.finish(() => undefined);
-    this.origins.load();
-    this.directory.load();
-    this.parts.functions.load(state);
-    this.appliedIndex = logIndex(index);
-    this.parts.membersChanged();
-  }
-
-  private writeInTurn(bytes: Uint8Array, index: LogIndex): Promise<void> {
-    this.writing = this.writing.then(async () => {
-      await this.write(bytes);
-      this.durableIndex = index;
+    return paced(this.appliedIndex, this.image(), {
+      isOver: () => this.isClosing,
+      failed: (error) => this.fail(error),
     });
-    return this.writing;
   }
 
-  /** The old file stays until the new one is durable. */
-  private async write(bytes: Uint8Array): Promise<void> {
-    const part = `${this.parts.file}.part`;
-    const handle = await open(part, 'w', 0o600);
-    try {
-      await handle.writeFile(bytes);
-      await handle.sync();
-    } finally {
-      await handle.close();
+  restoreFrom(index: LogIndex, pieces: Iterable<Uint8Array>, done: (error: Error | undefined) => void): void {
+    this.change(async () => {
+      const image = await this.openImage(this.untilClosing(pieces));
+      if (image.head.index !== index)
+        throw new MalformedBytes(`a state of entry ${image.head.index}, not ${index}`);
+      await this.writing;
+      // After a crash, a state that was replaced halfway must not look sound.
+      if (this.whyUnusable !== undefined) await this.files.markUnusable(this.whyUnusable);
+      await this.replace(image);
+      done(undefined);
+      this.parts.advanced();
+    }).catch(done);
+  }
+
+  async close(): Promise<void> {
+    this.isClosing = true;
+    await this.lastJob;
+    this.commitSoon();
+    await Promise.allSettled([this.lastJob, ...this.reads]);
+    await this.writing.catch(() => undefined);
+    await this.application.close();
+  }
+
+  /** @returns what is wrong with the state, if another member's state would help */
+  private async loadFile(): Promise<string | undefined> {
+    const { files, application, parts } = this;
+    const { machineIndex } = this.applier;
+    const path = files.statePath;
+    if (path === undefined && machineIndex > 0) {
+      if (parts.disk.list(JOURNAL_DIRECTORY).length > 0) return 'its state file is missing';
+      throw new InvalidError(
+        `The machine has index ${machineIndex}, but the data directory has no log`,
+        "Give the `dataDirectory` that belongs to this state, or empty the machine's store.",
+      );
     }
-    await rename(part, this.parts.file);
-    syncNames(dirname(this.parts.file));
+    // With a first state, every later start calls `load`. Otherwise a member that is opened again in the same process would replay its
+    // journal on a state that has these commands already.
+    if (path === undefined) return await this.beginSave().then(() => this.writing as Promise<undefined>);
+    try {
+      const image = await this.openImage(files.read(path));
+      if (application.onDisk === undefined && files.whyUnusable === undefined)
+        await application.restore(image);
+      this.record.load(image.head);
+      this.appliedIndex = this.durableIndex = logIndex(image.head.index);
+      this.savedBytes = parts.disk.size(path)!;
+    } catch (error) {
+      if (error instanceof MalformedBytes) return `${path} is damaged: ${error.message}`;
+      throw error;
+    }
+    if (application.onDisk === undefined || machineIndex >= this.appliedIndex) return undefined;
+    return `the machine's \`open\` returned index ${machineIndex}, although \`commit\` was given ${this.appliedIndex}`;
+  }
+
+  private async openImage(pieces: Pieces): Promise<OpenedImage> {
+    const image = await openImage(pieces, this.parts.clock);
+    const { isOnDisk = false, agreedVersion } = image.head;
+    this.applier.requireVersion(agreedVersion);
+    if (isOnDisk === (this.application.onDisk !== undefined)) return image;
+    throw new InvalidError(
+      `The state belongs to ${isOnDisk ? 'a DiskMachine' : 'a machine with `save` and `load`'}`,
+      'Give that kind of machine. To change the kind, found a new cluster and submit the data to it.',
+    );
+  }
+
+  private async replace(image: OpenedImage): Promise<void> {
+    const { applier } = this;
+    await this.application.restore(image);
+    this.record.load(image.head);
+    this.appliedIndex = logIndex(image.head.index);
+    applier.machineIndex = image.head.index;
+    applier.uncommitted = [];
+    applier.recalled.clear();
+    applier.difference = undefined;
+    this.parts.membersChanged();
+    await this.beginSave();
+    await this.writing;
+    await this.files.markUsable();
+    this.whyUnusable = undefined;
+  }
+
+  /** RM5: the outcomes are durable first, because the machine will not apply these commands again. */
+  private async commit(): Promise<void> {
+    const { applier, application } = this;
+    if (application.onDisk === undefined || this.appliedIndex <= applier.machineIndex) return;
+    await this.writing;
+    if (applier.uncommitted.length > 0) await this.files.appendOutcomes(applier.uncommitted.splice(0));
+    await application.commit(this.appliedIndex);
+    applier.machineIndex = this.appliedIndex;
+  }
+
+  /** Resolves when the state may change again. The file is durable when `writing` resolves. */
+  private async beginSave(): Promise<void> {
+    const { files } = this;
+    await this.writing;
+    await this.commit();
+    const image = await this.encode({ withStream: false });
+    this.unsavedLogBytes = 0;
+    this.writing = files.writeState(image).then(() => {
+      this.durableIndex = image.index;
+      this.savedBytes = this.parts.disk.size(files.statePath!)!;
+    });
+  }
+
+  /** The state file of a machine on disk has only the head. */
+  private async encode({ withStream }: { readonly withStream: boolean }): Promise<MachineImage> {
+    const { application, record, appliedIndex: index } = this;
+    const { clock, onLoss } = this.parts;
+    const head: ImageHead = { ...record.save(), index, isOnDisk: application.onDisk !== undefined };
+    const headPieces = await piecesOfValue(head, clock, onLoss);
+    const image = { index, isJson: false, end: async () => undefined };
+    if (head.isOnDisk) {
+      const stream = withStream ? await application.snapshot() : { pieces: [] };
+      return { ...image, ...stream, pieces: imageOf(headPieces, stream.pieces) };
+    }
+    const saved = await application.save();
+    try {
+      if (record.jsonMembers.length > 0)
+        return { ...image, isJson: true, pieces: [jsonImageOf(head, saved)] };
+    } catch {
+      // The older members cannot hold this state either. The upgrade is their way out.
+    }
+    return { ...image, pieces: imageOf(headPieces, await piecesOfValue(saved, clock, onLoss)) };
+  }
+
+  private *untilClosing(pieces: Iterable<Uint8Array>): Generator<Uint8Array> {
+    for (const piece of pieces) {
+      if (this.isClosing) throw new ClosedError('The member was closed', 'Open it again.');
+      yield piece;
+    }
+  }
+
+  private alone<Value>(job: () => Promise<Value>): Promise<Value> {
+    const before = this.reads.size === 0 ? this.lastJob : Promise.all([this.lastJob, ...this.reads]);
+    const result = before.then(() => (this.failure === undefined ? job() : Promise.reject(this.failure)));
+    this.lastJob = result.catch(() => undefined);
+    return result;
+  }
+
+  /** A job whose failure is the end of this machine. */
+  private change<Value>(job: () => Promise<Value>): Promise<Value> {
+    return this.alone(() => job().catch((error) => Promise.reject(this.fail(error))));
+  }
+
+  private inBackground(job: () => Promise<void>): void {
+    // `alone` has handled the rejection, and `fail` has reported it.
+    void this.change(job);
+  }
+
+  private fail(error: Error): Error {
+    if (this.failure === undefined) {
+      this.failure = error;
+      this.parts.failed(error);
+    }
+    return error;
   }
 }
 
-const CHECKSUM_BYTES = 9;
-
-/** Stands before the JSON, as eight hexadecimal digits and a space. */
-function checksumOf(text: Uint8Array): string {
-  return `${crc32c(text).toString(16).padStart(8, '0')} `;
-}
-
-/** @throws MalformedBytes */
-function savedIn<Saved>(bytes: Buffer): SavedFile<Saved> {
-  const text = bytes.subarray(CHECKSUM_BYTES);
-  if (bytes.toString('latin1', 0, CHECKSUM_BYTES) !== checksumOf(text))
-    throw new MalformedBytes('a saved state with a wrong checksum');
-  const saved = JSON.parse(text.toString()) as SavedFile<Saved>;
-  if (saved.version > VERSION)
-    throw new Error(`the saved state has version ${saved.version}, from a newer release`);
-  return saved;
-}
-
-function readIfThere(path: string): Buffer | undefined {
-  try {
-    return readFileSync(path);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
+/** Gives the replica one piece at a time, as it asks for them. */
+function paced(
+  index: LogIndex,
+  opening: Promise<MachineImage>,
+  owner: { isOver(): boolean; failed(error: Error): void },
+): StateImage {
+  async function* pieces(): AsyncGenerator<Uint8Array, undefined> {
+    const image = await opening;
+    assert(image.index === index, 'no batch comes between the request for an image and the image');
+    for await (const piece of image.pieces)
+      for (let at = 0; at < piece.length; at += 2 * PIECE_BYTES)
+        yield piece.subarray(at, at + 2 * PIECE_BYTES);
   }
-}
-
-function base64(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString('base64');
+  const source = pieces();
+  let ready: IteratorResult<Uint8Array, undefined> | undefined;
+  let resume = (): void => undefined;
+  let isClosed = false;
+  const fetch = async (): Promise<void> => {
+    ready = undefined;
+    try {
+      ready = await source.next();
+      if (!isClosed && !owner.isOver()) resume();
+    } catch (error) {
+      if (!isClosed && !owner.isOver()) owner.failed(error as Error);
+    }
+  };
+  void fetch();
+  return {
+    index,
+    waits(then) {
+      resume = then;
+      return ready === undefined || owner.isOver();
+    },
+    next() {
+      const piece = ready!.value;
+      if (piece !== undefined) void fetch();
+      return piece;
+    },
+    close() {
+      isClosed = true;
+      opening.then(
+        ({ end }) => end(),
+        () => undefined,
+      );
+    },
+  };
 }

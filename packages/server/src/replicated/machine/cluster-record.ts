@@ -1,0 +1,124 @@
+/** What the library keeps beside the application's state: the members, their versions, the time, and what recognizes repetitions. */
+import { TABLE, type Table } from '@synod/coordination/backend/backend.ts';
+import { MemoryBackend } from '@synod/coordination/backend/memory-backend.ts';
+import { Origins } from '@synod/coordination/machine/origins.ts';
+import type { MemberCommand, MemberFailure } from '@synod/coordination/members/member-commands.ts';
+import { MemberDirectory } from '@synod/coordination/members/member-directory.ts';
+import type { MemberFacts } from '@synod/coordination/state/values.ts';
+import { Comparison, type ComparisonRecord } from './comparison.ts';
+import { type PackedOutcome, RememberedIds } from './remembered-ids.ts';
+import { asBuffer } from './values.ts';
+
+/** Rows of a table, in base64. */
+type SavedRows = readonly (readonly [key: string, value: string])[];
+
+/** The JSON states of earlier releases lack the optional fields. */
+export interface SavedRecord {
+  readonly origins: SavedRows;
+  /** As far as they differ from the founders. */
+  readonly members?: SavedRows;
+  readonly isPastJson?: boolean;
+  readonly agreedVersion?: number;
+  readonly time?: number;
+  readonly ids?: Map<string, PackedOutcome>;
+  readonly comparison?: ComparisonRecord | undefined;
+}
+
+const ANNOUNCEMENT = 'machine-version:';
+
+/** A member publishes its version in the place of client URLs, which earlier releases store and ignore. */
+export function announcementOf(version: number): string[] {
+  return [`${ANNOUNCEMENT}${version}`];
+}
+
+/** Undefined: the member has never started, or runs a release that knows only JSON. */
+export function announcedVersion({ clientUrls }: MemberFacts): number | undefined {
+  const announcement = clientUrls.find((url) => url.startsWith(ANNOUNCEMENT));
+  return announcement === undefined ? undefined : Number(announcement.slice(ANNOUNCEMENT.length));
+}
+
+export class ClusterRecord {
+  private readonly rows = new MemoryBackend();
+  readonly origins = new Origins(this.rows);
+  readonly directory: MemberDirectory;
+  ids = new RememberedIds();
+  comparison = new Comparison();
+  /** The cluster has left the releases that know only JSON. Only rises. */
+  isPastJson = false;
+  /** The machine's version that all members have reached. Only rises. */
+  agreedVersion = 1;
+  /** The time of the last command. Only rises. */
+  time = 0;
+
+  /** @param founders the same list on every member, even on a member that joined later */
+  constructor(founders: readonly MemberFacts[]) {
+    this.directory = new MemberDirectory({
+      backend: this.rows,
+      founders,
+      changed: () => undefined,
+      // Only members propose changes here, and there are no alarms.
+      rights: { refusalOfRoot: () => undefined },
+      alarms: { forget: () => undefined },
+    });
+    this.directory.load();
+  }
+
+  /** The members that apply the log, or will. A member that was added and never started holds nobody back. */
+  get members(): MemberFacts[] {
+    return [...this.directory.list(), ...this.directory.leaving()].filter(({ name }) => name !== '');
+  }
+
+  /** The members whose release knows only JSON. While there are any, commands and states are written as JSON. */
+  get jsonMembers(): MemberFacts[] {
+    if (this.isPastJson) return [];
+    return this.members.filter(
+      (member) =>
+        announcedVersion(member) === undefined && this.origins.latestIncarnation(member.id) !== undefined,
+    );
+  }
+
+  changeMembers(command: MemberCommand): MemberFailure | undefined {
+    const failure = this.directory.change(command);
+    const [lowest = 0] = this.members.map((member) => announcedVersion(member) ?? 0).sort((a, b) => a - b);
+    this.isPastJson ||= lowest > 0;
+    this.agreedVersion = Math.max(this.agreedVersion, lowest);
+    return failure;
+  }
+
+  /** The result is no copy. */
+  save(): Required<SavedRecord> {
+    this.origins.store();
+    // Otherwise the backend would remember every write since the start.
+    this.rows.commit(() => undefined);
+    const rowsOf = (table: Table): SavedRows =>
+      [...this.rows.scan(table, {})].map(({ key, value }) => [base64(key), base64(value)]);
+    return {
+      origins: rowsOf(TABLE.origins),
+      members: rowsOf(TABLE.members),
+      isPastJson: this.isPastJson,
+      agreedVersion: this.agreedVersion,
+      time: this.time,
+      ids: this.ids.outcomes,
+      comparison: this.comparison.record,
+    };
+  }
+
+  load(saved: SavedRecord): void {
+    const replacement = this.rows.beginReplace();
+    for (const table of ['origins', 'members'] as const)
+      for (const [key, value] of saved[table] ?? [])
+        replacement.put(TABLE[table], Buffer.from(key, 'base64'), Buffer.from(value, 'base64'));
+    replacement.finish(() => undefined);
+    this.origins.load();
+    this.directory.load();
+    this.isPastJson = saved.isPastJson ?? false;
+    this.agreedVersion = saved.agreedVersion ?? 1;
+    this.time = saved.time ?? 0;
+    this.ids = new RememberedIds(saved.ids);
+    this.comparison = new Comparison(saved.comparison);
+  }
+}
+
+function base64(bytes: Uint8Array): string {
+  return asBuffer(bytes).toString('base64');
+}

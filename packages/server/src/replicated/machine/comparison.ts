@@ -1,0 +1,151 @@
+/**
+ * Whether this member's machine does what the others' do (docs/internals/spec/replicated.md). A `check` in the log makes every member
+ * write a report. The leader puts what a majority reported into the log as a `verdict`, and every member compares its own report with it.
+ */
+import { majoritySize } from '@synod/consensus';
+import { THROWN, UNKNOWN } from './fingerprint.ts';
+import { CHECKED_ENTRIES_MAX } from './limits.ts';
+
+export type CheckStep =
+  | { readonly kind: 'check'; readonly withDigest: boolean }
+  | { readonly kind: 'verdict'; readonly report: CheckReport };
+
+export interface CheckReport {
+  /** The index of the check. */
+  readonly index: number;
+  /** The fingerprints of the entries just before the check. */
+  readonly outcomes: Uint32Array;
+  /** The fingerprint of the state, or UNKNOWN. */
+  readonly digest: number;
+  /** Whether equal digests show that the states are equal. An application's own digest may cover only a part. */
+  readonly isDigestWhole: boolean;
+  /** Where a replay of the log contradicted an earlier verdict. */
+  readonly deviation: Difference | undefined;
+}
+
+/** Where a member first differed from the others. */
+export interface Difference {
+  /** The position in the log, as in `ApplyContext`. */
+  readonly index: number;
+  /** `result`: the command at `index` had another outcome. `state`: the outcomes were equal, but the state at `index` was not. */
+  readonly what: 'result' | 'state';
+}
+
+/** It is saved with the state, so a member that gets a state also gets the doubts about it. */
+export interface ComparisonRecord {
+  /** The fingerprints since the last check. The first belongs to `firstIndex`. */
+  outcomes: number[];
+  firstIndex: number;
+  /** This member's report on the check that has no verdict yet. */
+  report: CheckReport | undefined;
+  deviation: Difference | undefined;
+  /** The last command that threw. Rises. */
+  thrownIndex: number;
+  /** The last check whose verdict agreed with this member. Rises. */
+  confirmedIndex: number;
+}
+
+export class Comparison {
+  readonly record: ComparisonRecord;
+  /** Whether the open check came after this member's start. */
+  private isCheckLive = false;
+
+  constructor(record?: ComparisonRecord) {
+    this.record = record ?? {
+      outcomes: [],
+      firstIndex: 0,
+      report: undefined,
+      deviation: undefined,
+      thrownIndex: 0,
+      confirmedIndex: 0,
+    };
+  }
+
+  /** Commands come in the order of the log. */
+  note(index: number, fingerprint: number): void {
+    const { record } = this;
+    if (record.outcomes.length === 0) record.firstIndex = index;
+    while (record.firstIndex + record.outcomes.length < index) record.outcomes.push(UNKNOWN);
+    record.outcomes.push(fingerprint);
+    if (fingerprint === THROWN) record.thrownIndex = index;
+    if (record.outcomes.length > CHECKED_ENTRIES_MAX)
+      record.firstIndex += record.outcomes.splice(0, CHECKED_ENTRIES_MAX / 2).length;
+  }
+
+  check(state: Pick<CheckReport, 'index' | 'digest' | 'isDigestWhole'>, isLive: boolean): void {
+    const { record } = this;
+    const outcomes = new Uint32Array(record.outcomes.length === 0 ? 0 : state.index - record.firstIndex);
+    outcomes.set(record.outcomes);
+    record.outcomes = [];
+    record.report = { ...state, outcomes, deviation: record.deviation };
+    this.isCheckLive = isLive;
+  }
+
+  /**
+   * RM4: a verdict from before this start stops no member, because all members may have been restarted with other code. The next
+   * verdict decides. @returns the difference, if this member must stop answering
+   */
+  hear(verdict: CheckReport): Difference | undefined {
+    const { record } = this;
+    if (record.report?.index !== verdict.index) return undefined;
+    const difference = differenceOf(record.report, verdict);
+    record.report = undefined;
+    record.deviation = difference && (record.deviation ?? difference);
+    if (difference === undefined) record.confirmedIndex = verdict.index;
+    return this.isCheckLive ? record.deviation : undefined;
+  }
+}
+
+export type Tally =
+  | { readonly kind: 'incomplete' }
+  /** The reports contradict each other, and the missing voters decide who is right. */
+  | { readonly kind: 'dispute' }
+  | Extract<CheckStep, { kind: 'verdict' }>;
+
+/** RM3. If all voters have reported and no majority agrees, the largest party wins, and of equal parties the first. */
+export function tally(reports: readonly CheckReport[], voterCount: number): Tally {
+  const [party = []] = reports
+    .toSorted((a, b) => Number(a.deviation !== undefined) - Number(b.deviation !== undefined))
+    .map((first) => partyOf(first, reports))
+    .sort((a, b) => b.length - a.length);
+  if (party.length >= majoritySize(voterCount) || reports.length === voterCount)
+    return { kind: 'verdict', report: party.reduce(commonPart) };
+  return { kind: party.length < reports.length ? 'dispute' : 'incomplete' };
+}
+
+/** Reports of which no two contradict each other. */
+function partyOf(first: CheckReport, reports: readonly CheckReport[]): CheckReport[] {
+  const party = [first];
+  for (const report of reports)
+    if (report !== first && party.every((other) => differenceOf(report, other) === undefined))
+      party.push(report);
+  return party;
+}
+
+/** A verdict has only what all of its party know. */
+function commonPart(one: CheckReport, other: CheckReport): CheckReport {
+  const shift = other.outcomes.length - one.outcomes.length;
+  return {
+    ...one,
+    outcomes: one.outcomes.map((outcome, at) => (outcome === other.outcomes[at + shift] ? outcome : UNKNOWN)),
+    digest: one.digest === other.digest ? one.digest : UNKNOWN,
+  };
+}
+
+function differenceOf(one: CheckReport, other: CheckReport): Difference | undefined {
+  const shift = other.outcomes.length - one.outcomes.length;
+  const first = one.outcomes.findIndex((outcome, at) => contradict(outcome, other.outcomes[at + shift]));
+  if (first >= 0) return { index: one.index - one.outcomes.length + first, what: 'result' };
+  if (contradict(one.digest, other.digest)) return { index: one.index, what: 'state' };
+  const areStatesEqual = one.isDigestWhole && one.digest !== UNKNOWN && one.digest === other.digest;
+  if (areStatesEqual || one.deviation?.index === other.deviation?.index) return undefined;
+  return one.deviation ?? other.deviation;
+}
+
+function contradict(one: number, other: number = UNKNOWN): boolean {
+  return one !== other && one !== UNKNOWN && other !== UNKNOWN;
+}
+
+export function describeDifference({ index, what }: Difference): string {
+  return what === 'result' ? `the result of the command at index ${index}` : `the state at index ${index}`;
+}

@@ -1,0 +1,34 @@
+/** The limits of a replicated machine. */
+
+const MIB = 1024 * 1024;
+
+export const TICKS_PER_ELECTION = 10;
+/** A command without a result fails after so many election timeouts, and is sent again after fewer. */
+export const TIMEOUT_ELECTIONS = 7;
+export const RETRY_ELECTIONS = 2;
+
+/** The longest encoded command. All members have to receive it within an election timeout. */
+export const COMMAND_BYTES_MAX = 8 * MIB;
+/** Commands that wait to be sent, and answers that wait for a comparison. */
+export const WAITING_CALLS_MAX = 100_000;
+
+export const ID_LENGTH_MAX = 256;
+export const REMEMBERED_IDS_DEFAULT = 100_000;
+/** Beyond this, the oldest results are forgotten. Their ids stay. */
+export const REMEMBERED_RESULT_BYTES_MAX = 64 * MIB;
+
+/** Bytes of a state that one turn of the event loop encodes, decodes or reads. */
+export const PIECE_BYTES = 256 * 1024;
+/** A state up to this size is saved whenever the replica asks. A larger state waits until the log has grown by its size. */
+export const SMALL_STATE_BYTES = 256 * 1024;
+/** No state waits for more log than this. */
+export const UNSAVED_LOG_BYTES_MAX = 128 * MIB;
+/** About what an entry takes in memory beside its payload. */
+export const ENTRY_OVERHEAD_BYTES = 150;
+/** A leader keeps this much log for a member that is getting a large state. */
+export const LAGGARD_LOG_BYTES_MAX = 256 * MIB;
+
+/** The entries that one check covers. Only a cluster that reaches no verdict for long has more. */
+export const CHECKED_ENTRIES_MAX = 250_000;
+/** The pause between two digests of the state, in multiples of the time that a digest takes. */
+export const DIGEST_PAUSE_FACTOR = 100;

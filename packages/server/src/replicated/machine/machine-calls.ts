@@ -1,0 +1,334 @@
+/** The application's `submit` and `ask`: when a command may be sent, and when an answer may be given. */
+import { isDeepStrictEqual } from 'node:util';
+import { isUint8Array } from 'node:util/types';
+import type { ProposalFailure, Proposals, ReadBarrierFailure, Replica } from '@synod/consensus';
+import type { MemberFacts } from '@synod/coordination/state/values.ts';
+import { toJson } from '@synod/sdk/argument-checks.ts';
+import {
+  ClosedError,
+  ExhaustedError,
+  InvalidError,
+  OutcomeUnknownError,
+  type SynodError,
+  TimeoutError,
+} from '@synod/sdk/errors.ts';
+import { announcedVersion } from './cluster-record.ts';
+import { describeDifference } from './comparison.ts';
+import { encodeBody, type LoggedCommand } from './entries.ts';
+import { COMMAND_BYTES_MAX, ID_LENGTH_MAX, TIMEOUT_ELECTIONS, WAITING_CALLS_MAX } from './limits.ts';
+import type { PeerTalk } from './peer-talk.ts';
+import type { CommandOutcome } from './remembered-ids.ts';
+import type { MachineImage, UserMachine } from './user-machine.ts';
+import type { OnLoss } from './value-shapes.ts';
+import { copyValue, decodeValue, encodeValue } from './values.ts';
+
+export interface MachineCallsParts {
+  readonly state: UserMachine;
+  readonly replica: Replica;
+  readonly proposals: Proposals<CommandOutcome>;
+  readonly talk: PeerTalk;
+  readonly rememberedIds: number;
+  /** Whether this member knows enough of the others to choose a command's format and time. */
+  readonly isIntroduced: () => boolean;
+  readonly onLoss: OnLoss;
+}
+
+interface Caller {
+  resolve(value: unknown): void;
+  reject(error: unknown): void;
+}
+
+interface Submission extends Caller, Pick<LoggedCommand, 'kind' | 'id' | 'bytes'> {
+  readonly versionNeeded: number;
+  readonly signal: AbortSignal | undefined;
+  readonly deadline: number;
+}
+
+/** An answer that waits for a verdict. */
+interface HeldAnswer {
+  /** The state that gave the answer. A state from another member has another comparison. */
+  readonly comparison: object;
+  readonly thrownIndex: number;
+  readonly deadline: number;
+  readonly release: (obstacle: string | undefined) => void;
+}
+
+const NO_MAJORITY = 'See that a majority of the members runs and reaches this member.';
+const RETRY_WITH_ID =
+  'Submit it again with the same `id`. Without an id, a second attempt may be applied too.';
+
+export class MachineCalls {
+  private readonly parts: MachineCallsParts;
+  private unsent: Submission[] = [];
+  private held: HeldAnswer[] = [];
+  /** Whether commands are sent. It changes only in `advance`, so that no command overtakes those that wait. */
+  private isOpen = false;
+  private ticks = 0;
+  /** Why this member takes no more calls. */
+  private ended: string | undefined;
+
+  constructor(parts: MachineCallsParts) {
+    this.parts = parts;
+  }
+
+  /** Why this member's state may not answer now, or undefined. */
+  get doubt(): string | undefined {
+    const { state, talk } = this.parts;
+    const { deviation, report } = state.record.comparison.record;
+    if (state.whyUnusable !== undefined)
+      return `this member needs another member's state, because ${state.whyUnusable}`;
+    if (talk.isDisputed)
+      return `the members differ before index ${report!.index}, and the voters that are down must decide who is right`;
+    const difference = state.applier.difference ?? deviation;
+    return difference && `this member contradicts the log in ${describeDifference(difference)}`;
+  }
+
+  submit(command: unknown, id: string | undefined, signal: AbortSignal | undefined): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      this.refuseIfEnded();
+      signal?.throwIfAborted();
+      checkId(id);
+      const { machine, version } = this.parts.state.application;
+      const versionNeeded = machine.versionNeeded?.(command) ?? 1;
+      if (!(versionNeeded <= version))
+        throw new InvalidError(
+          `\`versionNeeded\` returned ${versionNeeded}, but \`machineVersion\` is ${version}`,
+          'Raise `machineVersion` together with the new command.',
+        );
+      const kind = machine.commandCodec === undefined ? 'value' : 'codec';
+      const bytes = this.encode(command);
+      const submission = {
+        kind,
+        id,
+        bytes,
+        versionNeeded,
+        signal,
+        deadline: this.deadline,
+        resolve,
+        reject,
+      } as const;
+      if (this.trySend(submission)) return;
+      if (this.unsent.length >= WAITING_CALLS_MAX) throw errorOf('tooManyProposals');
+      // A codec may reuse its buffer.
+      this.unsent.push({ ...submission, bytes: new Uint8Array(bytes) });
+    });
+  }
+
+  async ask(query: unknown, isStale: boolean): Promise<unknown> {
+    const { state } = this.parts;
+    await this.catchUp(isStale);
+    const { answer, confirmed } = await state.read(async () => {
+      this.refuseToRead(isStale);
+      const answer = (async () => copyValue(await state.application.machine.read(query)))();
+      await answer.catch(() => undefined);
+      return { answer, confirmed: isStale ? undefined : this.confirmation() };
+    });
+    await confirmed;
+    return await answer;
+  }
+
+  async image(isStale: boolean): Promise<MachineImage> {
+    const { state } = this.parts;
+    await this.catchUp(isStale);
+    if (!isStale) await this.confirmation();
+    return await state.image(() => {
+      this.refuseToRead(true);
+      if (!state.isSettled) throw unread('this member has not replayed its log yet');
+    });
+  }
+
+  refuseIfEnded(): void {
+    if (this.ended !== undefined)
+      throw new ClosedError(`This member ${this.ended}`, 'Ask another one, or open it again.');
+  }
+
+  tick(): void {
+    this.ticks++;
+    this.advance();
+  }
+
+  /** Looks again at all that waits. */
+  advance(): void {
+    if (this.ended !== undefined) return;
+    const { state, talk, isIntroduced } = this.parts;
+    this.isOpen = isIntroduced() && this.doubt === undefined;
+    if (this.unsent.length > 0) this.unsent = this.unsent.filter((submission) => !this.hasLeft(submission));
+    if (this.held.length > 0) this.held = this.held.filter((answer) => !this.tryRelease(answer));
+    const deviates = state.record.comparison.record.deviation !== undefined;
+    if (isIntroduced() && (deviates || this.held.length > 0)) talk.askForCheck(deviates);
+  }
+
+  end(why: string): void {
+    this.ended ??= why;
+    for (const { reject } of this.unsent.splice(0)) reject(unknownOutcome(`the member ${why}`));
+    for (const { release } of this.held.splice(0)) release(`the member ${why}`);
+  }
+
+  private get deadline(): number {
+    return this.ticks + TIMEOUT_ELECTIONS * this.parts.replica.electionTimeoutTicks;
+  }
+
+  private encode(command: unknown): Uint8Array {
+    if (command === undefined || typeof command === 'function' || typeof command === 'symbol')
+      throw new InvalidError(
+        `The command is of type ${typeof command}`,
+        'Give data that `apply` understands.',
+      );
+    const { commandCodec } = this.parts.state.application.machine;
+    const bytes =
+      commandCodec === undefined ? encodeValue(command, this.parts.onLoss) : commandCodec.encode(command);
+    if (commandCodec !== undefined && !isUint8Array(bytes))
+      throw new InvalidError('`commandCodec.encode` returned no bytes', 'Return a Uint8Array or a Buffer.');
+    if (bytes.length > COMMAND_BYTES_MAX)
+      throw new InvalidError(`The command has ${bytes.length} bytes`, `Keep it below ${COMMAND_BYTES_MAX}.`);
+    return bytes;
+  }
+
+  private hasLeft(submission: Submission): boolean {
+    try {
+      submission.signal?.throwIfAborted();
+      if (this.ticks < submission.deadline) return this.trySend(submission);
+      submission.reject(this.whyUnsent(submission));
+    } catch (error) {
+      submission.reject(error);
+    }
+    return true;
+  }
+
+  private trySend(submission: Submission): boolean {
+    const { state, talk, proposals, rememberedIds: idsMax } = this.parts;
+    const { id, versionNeeded, deadline } = submission;
+    let { kind, bytes } = submission;
+    if (!this.isOpen || versionNeeded > state.record.agreedVersion) return false;
+    if (state.record.jsonMembers.length > 0) {
+      if (id !== undefined || kind === 'codec') return false;
+      bytes = this.asJson(bytes);
+      kind = 'json';
+    }
+    proposals.propose(
+      encodeBody({ kind, time: talk.time, id, idsMax, bytes }),
+      (failure, outcome) =>
+        failure === undefined ? this.answer(submission, outcome!) : submission.reject(errorOf(failure)),
+      deadline - this.ticks,
+    );
+    return true;
+  }
+
+  private asJson(bytes: Uint8Array): Uint8Array {
+    const command = decodeValue(bytes);
+    const json = toJson('Some members run a release that knows only JSON, and the command', command);
+    if (!isDeepStrictEqual(JSON.parse(json), command))
+      this.parts.onLoss('a value that JSON changes, and some members run a release that knows only JSON');
+    return Buffer.from(json);
+  }
+
+  private whyUnsent({ versionNeeded }: Submission): SynodError {
+    const { members, jsonMembers, agreedVersion } = this.parts.state.record;
+    const refusal = (needs: string, lacking: readonly MemberFacts[]): SynodError =>
+      new InvalidError(
+        `The command needs ${needs} at all members, and it is missing at ${lacking.map(({ name }) => name).join(', ')}`,
+        'Nothing was sent. Start the new program there, or remove those members.',
+      );
+    if (this.isOpen && versionNeeded > agreedVersion) {
+      const older = members.filter((member) => (announcedVersion(member) ?? 1) < versionNeeded);
+      return refusal(`\`machineVersion\` ${versionNeeded}`, older);
+    }
+    if (this.isOpen && jsonMembers.length > 0) return refusal('this release of Synod', jsonMembers);
+    // Programs expect this code whenever no majority answers.
+    return unknownOutcome(this.doubt ?? 'this member has not caught up with a majority');
+  }
+
+  private answer({ resolve, reject }: Caller, outcome: CommandOutcome): void {
+    let settle = outcome.kind === 'done' ? resolve : reject;
+    let value = outcome.kind === 'gone' ? resultGone() : outcome.value;
+    try {
+      if (outcome.kind === 'done') value = copyValue(value);
+    } catch (error) {
+      settle = reject;
+      value = error;
+    }
+    if (this.held.length === 0 && this.isConfirmed(this.thrownIndex)) settle(value);
+    else this.hold((obstacle) => (obstacle === undefined ? settle(value) : reject(unknownOutcome(obstacle))));
+  }
+
+  private async catchUp(isStale: boolean): Promise<void> {
+    const { replica } = this.parts;
+    this.refuseIfEnded();
+    if (isStale) return replica.hurry();
+    const failure = await new Promise<ReadBarrierFailure | undefined>((done) => replica.read(done));
+    this.refuseIfEnded();
+    if (failure !== undefined) throw unread(this.doubt ?? failure);
+  }
+
+  /** A stale read cannot wait for a verdict, because it must work without a majority. */
+  private refuseToRead(isStale: boolean): void {
+    this.refuseIfEnded();
+    const { doubt } = this;
+    if (doubt !== undefined && (isStale || this.parts.state.whyUnusable !== undefined)) throw unread(doubt);
+  }
+
+  private get thrownIndex(): number {
+    return this.parts.state.record.comparison.record.thrownIndex;
+  }
+
+  /** RM1: an old machine throws on a command that it does not know. So answers after a throw wait until the others have thrown too. */
+  private isConfirmed(thrownIndex: number): boolean {
+    return (
+      thrownIndex <= this.parts.state.record.comparison.record.confirmedIndex && this.doubt === undefined
+    );
+  }
+
+  /** Resolves when what the state says now may be told. */
+  private confirmation(): Promise<void> | undefined {
+    if (this.isConfirmed(this.thrownIndex)) return undefined;
+    return new Promise((resolve, reject) => {
+      this.hold((obstacle) => (obstacle === undefined ? resolve() : reject(unread(obstacle))));
+      if (this.held.length === 1) this.advance();
+    });
+  }
+
+  private hold(release: HeldAnswer['release']): void {
+    const { comparison } = this.parts.state.record;
+    if (this.ended !== undefined) release(`the member ${this.ended}`);
+    else if (this.held.length >= WAITING_CALLS_MAX) release('too many answers wait for the other members');
+    else this.held.push({ comparison, thrownIndex: this.thrownIndex, deadline: this.deadline, release });
+  }
+
+  private tryRelease({ comparison, thrownIndex, deadline, release }: HeldAnswer): boolean {
+    const { record, whyUnusable } = this.parts.state;
+    if (comparison !== record.comparison) release("this member's state was replaced");
+    else if (this.isConfirmed(thrownIndex)) release(undefined);
+    else if (whyUnusable === undefined && this.ticks < deadline) return false;
+    else release(this.doubt ?? `no majority has confirmed that the command at index ${thrownIndex} throws`);
+    return true;
+  }
+}
+
+function checkId(id: unknown): void {
+  if (id === undefined || (typeof id === 'string' && id.length > 0 && id.length <= ID_LENGTH_MAX)) return;
+  throw new InvalidError(
+    typeof id === 'string' ? `\`id\` has ${id.length} characters` : `\`id\` is of type ${typeof id}`,
+    `Give a string of 1 to ${ID_LENGTH_MAX} characters.`,
+  );
+}
+
+export function errorOf(failure: ProposalFailure): SynodError {
+  if (failure === 'tooManyProposals')
+    return new ExhaustedError('Too many commands wait for a result', {
+      remedy: 'Nothing was sent. Submit fewer at once.',
+    });
+  return unknownOutcome(failure === 'stopped' ? 'the member was closed' : 'no result came in time');
+}
+
+function unknownOutcome(why: string): SynodError {
+  return new OutcomeUnknownError(why, { remedy: RETRY_WITH_ID });
+}
+
+function resultGone(): SynodError {
+  const remedy = 'Read the state to learn the result, or try the same `id` at another member.';
+  return new OutcomeUnknownError('the command took effect, but its result is gone', { remedy });
+}
+
+function unread(why: string): SynodError {
+  return new TimeoutError(`The read was not confirmed: ${why}`, { remedy: NO_MAJORITY });
+}
