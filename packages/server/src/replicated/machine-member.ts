@@ -31,7 +31,7 @@ import type { MemberIdentity } from '../member/identity-file.ts';
 import { StartFailure } from '../member/start-failure.ts';
 import type { AnyMachine } from './machine/application.ts';
 import { announcedVersion, announcementOf } from './machine/cluster-record.ts';
-import { type Difference, describeDifference } from './machine/comparison.ts';
+import { describeDifference, type StateDifference } from './machine/comparison.ts';
 import { encodeBody } from './machine/entries.ts';
 import {
   LAGGARD_LOG_BYTES_MAX,
@@ -50,7 +50,7 @@ import { ReplicaMembership } from './replica-membership.ts';
 /** The options of `submit`. */
 export interface SubmitOptions extends Cancellable {
   /** Up to 256 characters. A command with an id that the cluster remembers is not applied again, and gets the first result. */
-  readonly id?: string | undefined;
+  readonly id?: string | number | undefined;
 }
 
 /** The options of `ask`. */
@@ -63,7 +63,7 @@ export type MachineMemberEvent =
   | Exclude<ReplicaEvent, { kind: 'fatal' }>
   /** The list of members may have changed. */
   | { readonly kind: 'listChanged' }
-  | { readonly kind: 'differs'; readonly difference: Difference }
+  | { readonly kind: 'differs'; readonly difference: StateDifference }
   /** The member takes no more calls. Its owner closes it. */
   | { readonly kind: 'failed'; readonly reason: string };
 
@@ -209,7 +209,10 @@ export class MachineMember {
   }
 
   submit(command: unknown, { id, signal }: SubmitOptions = {}): Promise<unknown> {
-    return orAborted(this.running!.calls.submit(command, id, signal), signal);
+    return orAborted(
+      this.running!.calls.submit(command, Number.isFinite(id) ? String(id) : id, signal),
+      signal,
+    );
   }
 
   ask(query: unknown, { stale, signal }: AskOptions = {}): Promise<unknown> {
@@ -251,7 +254,7 @@ export class MachineMember {
     this.parts.observe({ kind: 'failed', reason });
   }
 
-  private differs(difference: Difference): void {
+  private differs(difference: StateDifference): void {
     const { whenDiffers, log, observe } = this.parts;
     const finding = `differs from the others in ${describeDifference(difference)}. ${LIKELY_CAUSES}`;
     if (whenDiffers === 'fetch') {

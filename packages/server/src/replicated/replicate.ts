@@ -28,7 +28,7 @@ import { type AskOptions, MachineMember, type SubmitOptions } from './machine-me
 import type { ReplicaMember } from './replica-membership.ts';
 import { identityConfigOf, identityOf, type ReplicationOptions } from './replication-options.ts';
 
-export type { Difference } from './machine/comparison.ts';
+export type { StateDifference } from './machine/comparison.ts';
 export type {
   ApplyContext,
   Awaitable,

@@ -5,7 +5,7 @@ import { Origins } from '@synod/coordination/machine/origins.ts';
 import type { MemberCommand, MemberFailure } from '@synod/coordination/members/member-commands.ts';
 import { MemberDirectory } from '@synod/coordination/members/member-directory.ts';
 import type { MemberFacts } from '@synod/coordination/state/values.ts';
-import { Comparison, type ComparisonRecord } from './comparison.ts';
+import { type ComparisonRecord, MemberComparison } from './comparison.ts';
 import { type PackedOutcome, RememberedIds } from './remembered-ids.ts';
 import { asBuffer } from './values.ts';
 
@@ -42,7 +42,7 @@ export class ClusterRecord {
   readonly origins = new Origins(this.rows);
   readonly directory: MemberDirectory;
   ids = new RememberedIds();
-  comparison = new Comparison();
+  comparison = new MemberComparison();
   /** The cluster has left the releases that know only JSON. Only rises. */
   isPastJson = false;
   /** The machine's version that all members have reached. Only rises. */
@@ -115,7 +115,7 @@ export class ClusterRecord {
     this.agreedVersion = saved.agreedVersion ?? 1;
     this.time = saved.time ?? 0;
     this.ids = new RememberedIds(saved.ids);
-    this.comparison = new Comparison(saved.comparison);
+    this.comparison = new MemberComparison(saved.comparison);
   }
 }
 

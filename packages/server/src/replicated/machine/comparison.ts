@@ -8,9 +8,9 @@ import { CHECKED_ENTRIES_MAX } from './limits.ts';
 
 export type CheckStep =
   | { readonly kind: 'check'; readonly withDigest: boolean }
-  | { readonly kind: 'verdict'; readonly report: CheckReport };
+  | { readonly kind: 'verdict'; readonly report: ComparisonReport };
 
-export interface CheckReport {
+export interface ComparisonReport {
   /** The index of the check. */
   readonly index: number;
   /** The fingerprints of the entries just before the check. */
@@ -20,11 +20,11 @@ export interface CheckReport {
   /** Whether equal digests show that the states are equal. An application's own digest may cover only a part. */
   readonly isDigestWhole: boolean;
   /** Where a replay of the log contradicted an earlier verdict. */
-  readonly deviation: Difference | undefined;
+  readonly deviation: StateDifference | undefined;
 }
 
 /** Where a member first differed from the others. */
-export interface Difference {
+export interface StateDifference {
   /** The position in the log, as in `ApplyContext`. */
   readonly index: number;
   /** `result`: the command at `index` had another outcome. `state`: the outcomes were equal, but the state at `index` was not. */
@@ -37,15 +37,15 @@ export interface ComparisonRecord {
   outcomes: number[];
   firstIndex: number;
   /** This member's report on the check that has no verdict yet. */
-  report: CheckReport | undefined;
-  deviation: Difference | undefined;
+  report: ComparisonReport | undefined;
+  deviation: StateDifference | undefined;
   /** The last command that threw. Rises. */
   thrownIndex: number;
   /** The last check whose verdict agreed with this member. Rises. */
   confirmedIndex: number;
 }
 
-export class Comparison {
+export class MemberComparison {
   readonly record: ComparisonRecord;
   /** Whether the open check came after this member's start. */
   private isCheckLive = false;
@@ -72,7 +72,7 @@ export class Comparison {
       record.firstIndex += record.outcomes.splice(0, CHECKED_ENTRIES_MAX / 2).length;
   }
 
-  check(state: Pick<CheckReport, 'index' | 'digest' | 'isDigestWhole'>, isLive: boolean): void {
+  check(state: Pick<ComparisonReport, 'index' | 'digest' | 'isDigestWhole'>, isLive: boolean): void {
     const { record } = this;
     const outcomes = new Uint32Array(record.outcomes.length === 0 ? 0 : state.index - record.firstIndex);
     outcomes.set(record.outcomes);
@@ -85,7 +85,7 @@ export class Comparison {
    * RM4: a verdict from before this start stops no member, because all members may have been restarted with other code. The next
    * verdict decides. @returns the difference, if this member must stop answering
    */
-  hear(verdict: CheckReport): Difference | undefined {
+  hear(verdict: ComparisonReport): StateDifference | undefined {
     const { record } = this;
     if (record.report?.index !== verdict.index) return undefined;
     const difference = differenceOf(record.report, verdict);
@@ -96,14 +96,14 @@ export class Comparison {
   }
 }
 
-export type Tally =
+export type ReportTally =
   | { readonly kind: 'incomplete' }
   /** The reports contradict each other, and the missing voters decide who is right. */
   | { readonly kind: 'dispute' }
   | Extract<CheckStep, { kind: 'verdict' }>;
 
 /** RM3. If all voters have reported and no majority agrees, the largest party wins, and of equal parties the first. */
-export function tally(reports: readonly CheckReport[], voterCount: number): Tally {
+export function tally(reports: readonly ComparisonReport[], voterCount: number): ReportTally {
   const [party = []] = reports
     .toSorted((a, b) => Number(a.deviation !== undefined) - Number(b.deviation !== undefined))
     .map((first) => partyOf(first, reports))
@@ -114,7 +114,7 @@ export function tally(reports: readonly CheckReport[], voterCount: number): Tall
 }
 
 /** Reports of which no two contradict each other. */
-function partyOf(first: CheckReport, reports: readonly CheckReport[]): CheckReport[] {
+function partyOf(first: ComparisonReport, reports: readonly ComparisonReport[]): ComparisonReport[] {
   const party = [first];
   for (const report of reports)
     if (report !== first && party.every((other) => differenceOf(report, other) === undefined))
@@ -123,7 +123,7 @@ function partyOf(first: CheckReport, reports: readonly CheckReport[]): CheckRepo
 }
 
 /** A verdict has only what all of its party know. */
-function commonPart(one: CheckReport, other: CheckReport): CheckReport {
+function commonPart(one: ComparisonReport, other: ComparisonReport): ComparisonReport {
   const shift = other.outcomes.length - one.outcomes.length;
   return {
     ...one,
@@ -132,7 +132,7 @@ function commonPart(one: CheckReport, other: CheckReport): CheckReport {
   };
 }
 
-function differenceOf(one: CheckReport, other: CheckReport): Difference | undefined {
+function differenceOf(one: ComparisonReport, other: ComparisonReport): StateDifference | undefined {
   const shift = other.outcomes.length - one.outcomes.length;
   const first = one.outcomes.findIndex((outcome, at) => contradict(outcome, other.outcomes[at + shift]));
   if (first >= 0) return { index: one.index - one.outcomes.length + first, what: 'result' };
@@ -146,6 +146,6 @@ function contradict(one: number, other: number = UNKNOWN): boolean {
   return one !== other && one !== UNKNOWN && other !== UNKNOWN;
 }
 
-export function describeDifference({ index, what }: Difference): string {
+export function describeDifference({ index, what }: StateDifference): string {
   return what === 'result' ? `the result of the command at index ${index}` : `the state at index ${index}`;
 }

@@ -3,7 +3,7 @@ import { type Clock, decodeEnvelope, type Entry, type Envelope } from '@synod/co
 import { InvalidError } from '@synod/sdk/errors.ts';
 import type { Application, FreshOutcome } from './application.ts';
 import type { ClusterRecord } from './cluster-record.ts';
-import type { CheckStep, Difference } from './comparison.ts';
+import type { CheckStep, StateDifference } from './comparison.ts';
 import { decodeBody, type LoggedCommand, randomOf } from './entries.ts';
 import { fingerprintOf, THROWN, UNKNOWN } from './fingerprint.ts';
 import { DIGEST_PAUSE_FACTOR } from './limits.ts';
@@ -20,7 +20,7 @@ export interface ApplierPorts {
   readonly applied: (origin: Envelope, outcome: CommandOutcome) => void;
   readonly membersChanged: () => void;
   /** A replay had contradicted the log, and the members have agreed to go on with the replayed state. */
-  readonly deviationAccepted: (difference: Difference) => void;
+  readonly deviationAccepted: (difference: StateDifference) => void;
 }
 
 interface Planned {
@@ -36,7 +36,7 @@ export class EntryApplier {
   /** The outcomes of a machine on disk since its last commit. */
   uncommitted: NotedOutcome[] = [];
   /** Set by the first verdict against this member. */
-  difference: Difference | undefined;
+  difference: StateDifference | undefined;
   private readonly application: Application;
   private readonly record: ClusterRecord;
   private readonly ports: ApplierPorts;

@@ -41,7 +41,7 @@ const JSON_CHECKSUM_BYTES = 9;
 
 export async function* imageOf(...parts: Pieces[]): AsyncGenerator<Uint8Array> {
   yield Buffer.concat([MAGIC, Uint8Array.of(VERSION)]);
-  const writer = new FrameWriter();
+  const writer = new ImageFrameWriter();
   for (const part of parts) for await (const piece of part) if (piece.length > 0) yield writer.frame(piece);
   yield writer.frame(new Uint8Array(0));
 }
@@ -65,7 +65,7 @@ function checksumOf(text: Uint8Array): string {
 
 /** @throws MalformedBytes, or InvalidError if a newer release wrote the image */
 export async function openImage(pieces: Pieces, clock: Clock): Promise<OpenedImage> {
-  const reader = new FrameReader(pieces, clock);
+  const reader = new ImageFrameReader(pieces, clock);
   const start = await reader.take(MAGIC.length + 1);
   if (/^[0-9a-f]{8}$/.test(start.toString('latin1')))
     return openJsonImage(Buffer.concat([start, await reader.take(Number.POSITIVE_INFINITY)]));
@@ -116,7 +116,7 @@ export async function piecesOfValue(value: unknown, clock: Clock, onLoss: OnLoss
   return pieces;
 }
 
-export class FrameWriter {
+export class ImageFrameWriter {
   /** The checksum and the size of all frames so far. */
   sum = 0;
   offset = 0;
@@ -138,7 +138,7 @@ function sumAfter(content: Uint8Array, sum: number): number {
 }
 
 /** Yields the content of each frame up to the empty frame. A second loop goes on where the first stopped. */
-export class FrameReader implements AsyncIterable<Uint8Array> {
+export class ImageFrameReader implements AsyncIterable<Uint8Array> {
   private readonly source: AsyncIterator<Uint8Array> | Iterator<Uint8Array>;
   private readonly clock: Clock;
   private rest: Uint8Array = new Uint8Array(0);

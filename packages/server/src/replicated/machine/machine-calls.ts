@@ -83,7 +83,7 @@ export class MachineCalls {
     return difference && `this member contradicts the log in ${describeDifference(difference)}`;
   }
 
-  submit(command: unknown, id: string | undefined, signal: AbortSignal | undefined): Promise<unknown> {
+  submit(command: unknown, id: unknown, signal: AbortSignal | undefined): Promise<unknown> {
     return new Promise((resolve, reject) => {
       this.refuseIfEnded();
       signal?.throwIfAborted();
@@ -304,11 +304,11 @@ export class MachineCalls {
   }
 }
 
-function checkId(id: unknown): void {
+function checkId(id: unknown): asserts id is string | undefined {
   if (id === undefined || (typeof id === 'string' && id.length > 0 && id.length <= ID_LENGTH_MAX)) return;
   throw new InvalidError(
-    typeof id === 'string' ? `\`id\` has ${id.length} characters` : `\`id\` is of type ${typeof id}`,
-    `Give a string of 1 to ${ID_LENGTH_MAX} characters.`,
+    typeof id === 'string' ? `\`id\` has ${id.length} characters` : `\`id\` is ${String(id)}`,
+    `Give a number, or a string of 1 to ${ID_LENGTH_MAX} characters.`,
   );
 }
 

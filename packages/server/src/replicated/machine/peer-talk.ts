@@ -8,7 +8,7 @@ import {
   type Transport,
 } from '@synod/consensus';
 import { refined } from '@synod/coordination/control/cluster-clock.ts';
-import { type CheckReport, type CheckStep, tally } from './comparison.ts';
+import { type CheckStep, type ComparisonReport, tally } from './comparison.ts';
 import { TICKS_PER_ELECTION } from './limits.ts';
 import type { UserMachine } from './user-machine.ts';
 import { decodeValue, encodeValue } from './values.ts';
@@ -16,7 +16,7 @@ import { decodeValue, encodeValue } from './values.ts';
 type PeerWord =
   | { readonly kind: 'askClock' }
   | { readonly kind: 'clock'; readonly wallClockMs: number }
-  | { readonly kind: 'report'; readonly report: CheckReport }
+  | { readonly kind: 'report'; readonly report: ComparisonReport }
   | { readonly kind: 'dispute'; readonly index: number };
 
 export interface PeerTalkParts {
@@ -40,8 +40,8 @@ export class PeerTalk {
   private readonly clockOffsets = new Map<MemberId, number>();
   private majorityOffsetMs: number | undefined;
   /** The latest report of each member. It may arrive before this member has applied the check. */
-  private readonly reports = new Map<MemberId, CheckReport>();
-  private sentReport: CheckReport | undefined;
+  private readonly reports = new Map<MemberId, ComparisonReport>();
+  private sentReport: ComparisonReport | undefined;
   private disputedIndex = 0;
   /** The kinds of steps that this member has proposed, and not applied yet. */
   private readonly proposing = new Set<CheckStep['kind']>();
@@ -67,7 +67,7 @@ export class PeerTalk {
     return this.report?.index === this.disputedIndex;
   }
 
-  private get report(): CheckReport | undefined {
+  private get report(): ComparisonReport | undefined {
     const { state } = this.parts;
     return state.whyUnusable === undefined ? state.record.comparison.record.report : undefined;
   }
@@ -133,7 +133,7 @@ export class PeerTalk {
     this.majorityOffsetMs = offsets[majoritySize(voters.length) - 1] ?? this.majorityOffsetMs;
   }
 
-  private hearReport(from: MemberId, report: CheckReport): void {
+  private hearReport(from: MemberId, report: ComparisonReport): void {
     const { self, replica } = this.parts;
     this.reports.set(from, report);
     const { role, membership } = replica.status();

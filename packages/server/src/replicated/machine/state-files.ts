@@ -1,7 +1,7 @@
 /** The files of a replicated machine, beside the replica's journal and snapshots. Errors of the disk are rejections with DiskFailure. */
 import { type Clock, type Disk, type DiskCallback, DiskFailure, MalformedBytes } from '@synod/consensus';
 import { SNAPSHOT_BYTES_PER_SYNC } from '@synod/consensus/replica/limits.ts';
-import { FrameReader, FrameWriter, JSON_SIGNPOST, type Pieces } from './images.ts';
+import { ImageFrameReader, ImageFrameWriter, JSON_SIGNPOST, type Pieces } from './images.ts';
 import { PIECE_BYTES } from './limits.ts';
 import type { PackedOutcome } from './remembered-ids.ts';
 import { decodeValue, encodeValue } from './values.ts';
@@ -18,7 +18,7 @@ export type NotedOutcome = readonly [index: number, fingerprint: number, packed:
 
 export class StateFiles {
   private readonly disk: Disk;
-  private outcomeFrames = new FrameWriter();
+  private outcomeFrames = new ImageFrameWriter();
 
   constructor(disk: Disk) {
     this.disk = disk;
@@ -42,14 +42,14 @@ export class StateFiles {
     if (!isJson && this.disk.size(JSON_STATE) !== JSON_SIGNPOST.length)
       await this.replace(JSON_STATE, [JSON_SIGNPOST]);
     await this.remove(OUTCOMES);
-    this.outcomeFrames = new FrameWriter();
+    this.outcomeFrames = new ImageFrameWriter();
   }
 
   /** By index. Cuts off an append that a crash has interrupted. */
   async readOutcomes(clock: Clock): Promise<Map<number, NotedOutcome>> {
     const outcomes = new Map<number, NotedOutcome>();
     try {
-      for await (const content of new FrameReader(this.read(OUTCOMES), clock)) {
+      for await (const content of new ImageFrameReader(this.read(OUTCOMES), clock)) {
         for (const outcome of decodeValue(content) as NotedOutcome[]) outcomes.set(outcome[0], outcome);
         this.outcomeFrames.frame(content);
       }

@@ -18,7 +18,7 @@ import type { MemberFacts } from '@synod/coordination/state/values.ts';
 import { ClosedError, InvalidError } from '@synod/sdk/errors.ts';
 import { type AnyMachine, Application } from './application.ts';
 import { ClusterRecord } from './cluster-record.ts';
-import { type Difference, describeDifference } from './comparison.ts';
+import { describeDifference, type StateDifference } from './comparison.ts';
 import { type ApplierPorts, EntryApplier } from './entry-applier.ts';
 import {
   type ImageHead,
@@ -44,7 +44,7 @@ export interface UserMachineParts extends ApplierPorts {
   /** A batch was applied, or the state was replaced. */
   readonly advanced: () => void;
   /** Called at the end of a batch, when the state is durably marked as unusable. */
-  readonly differs: (difference: Difference) => void;
+  readonly differs: (difference: StateDifference) => void;
   readonly failed: (error: Error) => void;
 }
 

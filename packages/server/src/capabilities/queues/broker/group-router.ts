@@ -22,7 +22,7 @@ const PAUSE_MS = { first: 2, last: 100 } as const;
 /** How often this member considers a change to the host that leads. */
 const LEADER_REVIEW_MS = 1_000;
 
-export interface AskOptions {
+export interface GroupAskOptions {
   /** The copy first catches up with all that its group has committed. */
   readonly isCurrent?: boolean;
   readonly client?: WaitingClient;
@@ -57,7 +57,7 @@ export class GroupRouter {
     group: number,
     name: Name,
     input: GroupQuestionInput<Name>,
-    options: AskOptions = {},
+    options: GroupAskOptions = {},
   ): Promise<AnswerTo<Name>> {
     const question: GroupQuestion = { group, name, input: input as object, isCurrent: options.isCurrent };
     return this.route(question, options) as Promise<AnswerTo<Name>>;
@@ -102,7 +102,7 @@ export class GroupRouter {
     this.isStopping = true;
   }
 
-  private async route(question: GroupQuestion, options: AskOptions): Promise<unknown> {
+  private async route(question: GroupQuestion, options: GroupAskOptions): Promise<unknown> {
     const { clock, groups } = this.broker;
     const { client, patienceMs = UNAVAILABLE_AFTER_MS } = options;
     const endMs = clock.nowMs() + patienceMs;
