@@ -9,6 +9,8 @@ import type { Stage, Step } from './stage-run.ts';
 const INSTALL_TOOLS = 'node scripts/stages/install-tools.ts';
 const INTEROP = 'npm run test:interop --';
 const NEMESIS = 'npm run nemesis -- --seed 1';
+/** It builds dist/, so it must not run beside the tests of the package. */
+const SQLITE_DRILL = 'npm run drill:sqlite --';
 const PROTOCOLS = ['raft', 'paxos'];
 const TARGETS = { raft: 'synod', paxos: 'synod-paxos' };
 const suites = await allSuites();
@@ -54,7 +56,11 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
         'npm run drill -- managed-lose-all --consensus paxos',
       ),
     },
-    { name: 'package', isBackground: true, steps: steps('SYNOD_NODE_VERSIONS= npm run test:package') },
+    {
+      name: 'package',
+      isBackground: true,
+      steps: steps('SYNOD_NODE_VERSIONS= npm run test:package', `${SQLITE_DRILL} --short`),
+    },
     {
       name: 'nemesis',
       installs: [INSTALL_TOOLS],
@@ -105,7 +111,13 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
       installs: [INSTALL_TOOLS],
       steps: steps(...Object.keys(DRILLS).map((name) => `npm run drill -- ${name}`)),
     },
-    { name: 'package', steps: steps('SYNOD_NODE_VERSIONS=all npm run test:package') },
+    {
+      name: 'package',
+      steps: steps(
+        'SYNOD_NODE_VERSIONS=all npm run test:package',
+        ...PROTOCOLS.map((protocol) => `${SQLITE_DRILL} --consensus ${protocol}`),
+      ),
+    },
     { name: 'fuzz', steps: steps('npm run fuzz') },
     { name: 'crash-images', installs: [INSTALL_TOOLS], steps: steps('npm run crash-images') },
     {
