@@ -60,7 +60,7 @@ const REMOVAL_MS = 30_000;
 /** The leader sends the whole log to each of them. */
 const NON_VOTERS_MAX = 16;
 /** In election timeouts: one for the successor to catch up, and one for its election. */
-const HAND_OVER_ELECTIONS = 2;
+export const HAND_OVER_ELECTIONS = 2;
 
 export class ReplicaMembership {
   private readonly parts: ReplicaMembershipParts;
