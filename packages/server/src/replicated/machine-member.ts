@@ -328,6 +328,7 @@ export class MachineMember {
       machine: state,
       replica,
       peers: this.parts.peers,
+      random: this.parts.random,
       nowMs,
       electionTimeoutTicks: TICKS_PER_ELECTION,
       tickMs: electionTimeoutMs / TICKS_PER_ELECTION,

@@ -2,7 +2,6 @@
  * The members of a replicated state: who they are, and how they come and go while it runs. The rules are those of the server
  * (docs/internals/spec/membership.md): the list of members is part of the state, and the leader makes the consensus follow it.
  */
-import { randomBytes } from 'node:crypto';
 import {
   type LogIndex,
   type MemberId,
@@ -33,6 +32,7 @@ export interface ReplicaMembershipParts {
   readonly machine: { readonly directory: MemberDirectory; readonly appliedIndex: LogIndex };
   readonly replica: Replica;
   readonly peers: () => readonly Reachable[];
+  readonly random: () => number;
   readonly nowMs: () => number;
   readonly electionTimeoutTicks: number;
   readonly tickMs: number;
@@ -98,7 +98,7 @@ export class ReplicaMembership {
     const refusal = await this.change({
       module: 'members',
       kind: 'add',
-      id: randomBytes(8).toString('hex'),
+      id: Array.from({ length: 16 }, () => Math.floor(this.parts.random() * 16).toString(16)).join(''),
       peerUrls: [url],
       isLearner: !votes,
       learnersMax: NON_VOTERS_MAX,
