@@ -193,7 +193,6 @@ export class MachineMember {
     const { replica, proposals, membership, talk, calls } = this.running;
     replica.tick();
     proposals.leaderChanged(replica.wayUp);
-    proposals.tick();
     membership.tick();
     talk.tick();
     calls.tick();

@@ -6,7 +6,7 @@ import type { ClusterRecord } from './cluster-record.ts';
 import type { CheckStep, StateDifference } from './comparison.ts';
 import { decodeBody, type LoggedCommand, randomOf } from './entries.ts';
 import { fingerprintOf, THROWN, UNKNOWN } from './fingerprint.ts';
-import { DIGEST_PAUSE_FACTOR } from './limits.ts';
+import { DIGEST_PAUSE_FACTOR, REPLAY_DIGEST_PAUSE_FACTOR } from './limits.ts';
 import { type CommandOutcome, packOutcome } from './remembered-ids.ts';
 import type { NotedOutcome } from './state-files.ts';
 import type { CommittedCommand } from './state-machines.ts';
@@ -45,7 +45,9 @@ export class EntryApplier {
   private batch: CommittedCommand<unknown>[] = [];
   /** A command or a member's start came after the last digest. */
   private isDigestOld = true;
-  private nextDigestMs = 0;
+  private lastDigest = { endedMs: 0, tookMs: 0 };
+  /** The entries that are being applied. */
+  private entries: readonly Entry[] = [];
 
   constructor(application: Application, record: ClusterRecord, ports: ApplierPorts) {
     this.application = application;
@@ -54,7 +56,11 @@ export class EntryApplier {
   }
 
   get isDigestDue(): boolean {
-    return this.isDigestOld && this.hasAgreedVersion && this.ports.clock.nowMs() >= this.nextDigestMs;
+    return this.isDigestOld && this.hasAgreedVersion && this.hasPaused(DIGEST_PAUSE_FACTOR);
+  }
+
+  private hasPaused(factor: number): boolean {
+    return this.ports.clock.nowMs() - this.lastDigest.endedMs >= factor * this.lastDigest.tookMs;
   }
 
   /** A later version may keep its state in another form, so only these members compare digests. */
@@ -64,6 +70,7 @@ export class EntryApplier {
 
   /** Rejects if this member cannot go on. */
   async apply(entries: readonly Entry[]): Promise<void> {
+    this.entries = entries;
     for (const { index, kind, payload } of entries) {
       if (kind !== 'command') continue;
       const step = this.plan(index, decodeEnvelope(payload));
@@ -182,7 +189,7 @@ export class EntryApplier {
       const isAccepted = step.report.deviation !== undefined && comparison.record.deviation === undefined;
       if (deviation !== undefined && isAccepted) this.ports.deviationAccepted(deviation);
     } else if (report === undefined) {
-      const digest = step.withDigest && index >= this.machineIndex ? await this.digest() : UNKNOWN;
+      const digest = step.withDigest && this.mayDigest(index) ? await this.digest() : UNKNOWN;
       comparison.check(
         { index, digest, isDigestWhole: this.application.isDigestWhole },
         this.ports.hasAnnounced(),
@@ -191,13 +198,25 @@ export class EntryApplier {
     this.ports.applied(origin, { kind: 'done', value: undefined });
   }
 
+  /** The log of a day may have hundreds of digests. A member that catches up leaves out most of those that no verdict waits for. */
+  private mayDigest(checkIndex: number): boolean {
+    if (!this.hasAgreedVersion || checkIndex < this.machineIndex) return false;
+    const mustProveItself =
+      this.record.comparison.record.deviation !== undefined && this.ports.hasAnnounced();
+    if (mustProveItself || this.hasPaused(REPLAY_DIGEST_PAUSE_FACTOR)) return true;
+    return !this.entries.some(({ index, kind, payload }) => {
+      const body =
+        index > checkIndex && kind === 'command' ? decodeBody(decodeEnvelope(payload).body) : undefined;
+      return body?.kind === 'verdict' && body.report.index === checkIndex;
+    });
+  }
+
   private async digest(): Promise<number> {
-    if (!this.hasAgreedVersion) return UNKNOWN;
     const { clock } = this.ports;
     const startedMs = clock.nowMs();
     const digest = await this.application.digest(clock);
     this.isDigestOld = false;
-    this.nextDigestMs = startedMs + DIGEST_PAUSE_FACTOR * (clock.nowMs() - startedMs);
+    this.lastDigest = { endedMs: clock.nowMs(), tookMs: clock.nowMs() - startedMs };
     return digest;
   }
 }

@@ -109,7 +109,6 @@ export async function piecesOfValue(value: unknown, clock: Clock, onLoss: OnLoss
   const encoder = new ValueEncoder(value, onLoss);
   const pieces: Uint8Array[] = [];
   for (let piece = encoder.next(PIECE_BYTES); piece !== undefined; piece = encoder.next(PIECE_BYTES)) {
-    // The copy lets go of the encoder's spare room.
     pieces.push(piece.slice());
     if (piece.length >= PIECE_BYTES) await nextTurn(clock);
   }

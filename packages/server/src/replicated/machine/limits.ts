@@ -32,3 +32,4 @@ export const LAGGARD_LOG_BYTES_MAX = 256 * MIB;
 export const CHECKED_ENTRIES_MAX = 250_000;
 /** The pause between two digests of the state, in multiples of the time that a digest takes. */
 export const DIGEST_PAUSE_FACTOR = 100;
+export const REPLAY_DIGEST_PAUSE_FACTOR = 10;

@@ -57,6 +57,14 @@ const NO_MAJORITY = 'See that a majority of the members runs and reaches this me
 const RETRY_WITH_ID =
   'Submit it again with the same `id`. Without an id, a second attempt may be applied too.';
 
+const READ_FAILURES: Readonly<Record<ReadBarrierFailure, string>> = {
+  noLeader: 'there is no leader',
+  leaderChanged: 'the leader has changed',
+  timeout: 'the leader does not answer, or this member lags behind',
+  stopped: 'this member has stopped',
+  tooManyReads: 'too many reads wait',
+};
+
 export class MachineCalls {
   private readonly parts: MachineCallsParts;
   private unsent: Submission[] = [];
@@ -64,6 +72,7 @@ export class MachineCalls {
   /** Whether commands are sent. It changes only in `advance`, so that no command overtakes those that wait. */
   private isOpen = false;
   private ticks = 0;
+  private pauseStepsAtTick = 0;
   /** Why this member takes no more calls. */
   private ended: string | undefined;
 
@@ -142,8 +151,14 @@ export class MachineCalls {
       throw new ClosedError(`This member ${this.ended}`, 'Ask another one, or open it again.');
   }
 
+  /** No deadline comes closer while the library itself makes commands wait, and makes progress. */
   tick(): void {
-    this.ticks++;
+    const { state, proposals } = this.parts;
+    if (state.pauseSteps === this.pauseStepsAtTick) {
+      this.ticks++;
+      proposals.tick();
+    }
+    this.pauseStepsAtTick = state.pauseSteps;
     this.advance();
   }
 
@@ -252,12 +267,14 @@ export class MachineCalls {
   }
 
   private async catchUp(isStale: boolean): Promise<void> {
-    const { replica } = this.parts;
+    const { replica, state } = this.parts;
+    const { pauseSteps } = state;
     this.refuseIfEnded();
     if (isStale) return replica.hurry();
     const failure = await new Promise<ReadBarrierFailure | undefined>((done) => replica.read(done));
     this.refuseIfEnded();
-    if (failure !== undefined) throw unread(this.doubt ?? failure);
+    if (failure === 'timeout' && state.pauseSteps > pauseSteps) await this.catchUp(false);
+    else if (failure !== undefined) throw unread(this.doubt ?? READ_FAILURES[failure]);
   }
 
   /** A stale read cannot wait for a verdict, because it must work without a majority. */

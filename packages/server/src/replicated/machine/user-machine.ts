@@ -5,6 +5,7 @@
 import {
   type AsyncStateMachine,
   assert,
+  type Clock,
   type Disk,
   type Entry,
   JOURNAL_DIRECTORY,
@@ -62,11 +63,20 @@ export class UserMachine implements AsyncStateMachine {
   durableIndex: LogIndex = NO_INDEX;
   /** Why the state must be replaced by another member's, or undefined. */
   whyUnusable: string | undefined;
+  /** Rises with each turn of the event loop that goes into encoding or digesting a large state. Commands wait meanwhile. */
+  pauseSteps = 0;
   readonly application: Application;
   readonly record: ClusterRecord;
   readonly applier: EntryApplier;
   private readonly parts: UserMachineParts;
   private readonly files: StateFiles;
+  private readonly pauseClock: Clock = {
+    nowMs: () => this.parts.clock.nowMs(),
+    defer: (job) => {
+      this.pauseSteps++;
+      this.parts.clock.defer(job);
+    },
+  };
   /** The end of the last job, and the reads that have not ended. Neither rejects. */
   private lastJob: Promise<unknown> = Promise.resolve();
   private readonly reads = new Set<Promise<unknown>>();
@@ -82,7 +92,7 @@ export class UserMachine implements AsyncStateMachine {
     this.parts = parts;
     this.application = new Application(parts.machine);
     this.record = new ClusterRecord(parts.founders);
-    this.applier = new EntryApplier(this.application, this.record, parts);
+    this.applier = new EntryApplier(this.application, this.record, { ...parts, clock: this.pauseClock });
     this.files = new StateFiles(parts.disk);
   }
 
@@ -290,8 +300,8 @@ export class UserMachine implements AsyncStateMachine {
 
   /** The state file of a machine on disk has only the head. */
   private async encode({ withStream }: { readonly withStream: boolean }): Promise<MachineImage> {
-    const { application, record, appliedIndex: index } = this;
-    const { clock, onLoss } = this.parts;
+    const { application, record, appliedIndex: index, pauseClock: clock } = this;
+    const { onLoss } = this.parts;
     const head: ImageHead = { ...record.save(), index, isOnDisk: application.onDisk !== undefined };
     const headPieces = await piecesOfValue(head, clock, onLoss);
     const image = { index, isJson: false, end: async () => undefined };

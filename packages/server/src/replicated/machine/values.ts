@@ -11,7 +11,6 @@ const OBJECTS_A_MAP = 2 ** 23;
 /** A loop copies a shorter string faster than a call into Node. */
 const SHORT_STRING_LENGTH = 48;
 const NOT_ASCII = /[^\0-\x7f]/;
-const LONE_SURROGATE = /\p{Surrogate}/u;
 const ERRORS = [EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError];
 const VIEW_NAME = /^(DataView|(Big)?(Int|Uint|Float)\d+(Clamped)?Array)$/;
 const FLOAT = Buffer.alloc(8);
@@ -50,17 +49,18 @@ export class ValueEncoder {
   /** The number of each object so far. */
   private readonly numbers: Map<object, number>[] = [];
   private objectCount = 0;
+  private readonly writer = new ByteWriter(64);
 
   constructor(value: unknown, onLoss: OnLoss) {
     this.onLoss = onLoss;
     this.open = [{ items: [value], at: 0 }];
   }
 
-  /** A piece of about this size, or undefined at the end. A piece ends between two items. */
+  /** A piece of about this size, or undefined at the end. A piece ends between two items, and the next call overwrites it. */
   next(bytesMax: number): Uint8Array | undefined {
-    const { open } = this;
+    const { open, writer } = this;
     if (open.length === 0) return undefined;
-    const writer = new ByteWriter(64);
+    writer.reset();
     while (open.length > 0 && writer.length < bytesMax) {
       const container = open.at(-1)!;
       const at = container.at++;
@@ -125,7 +125,7 @@ function writeStrings(writer: ByteWriter, ...texts: unknown[]): void {
 
 export function writeString(writer: ByteWriter, text: string): void {
   const isShortAscii = text.length <= SHORT_STRING_LENGTH && !NOT_ASCII.test(text);
-  const fitsUtf8 = isShortAscii || !LONE_SURROGATE.test(text);
+  const fitsUtf8 = isShortAscii || text.isWellFormed();
   writer.u8(fitsUtf8 ? TAG.utf8 : TAG.utf16);
   if (isShortAscii) writer.latin1(text);
   else writer.bytes(Buffer.from(text, fitsUtf8 ? 'utf8' : 'utf16le'));
