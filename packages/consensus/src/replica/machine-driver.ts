@@ -78,9 +78,9 @@ export class MachineDriver {
   /** Whether the state is exactly that of the last index reported by `applied`. */
   get isIdle(): boolean {
     if (this.awaited !== undefined) return false;
+    if (!('applyAll' in this.ports.machine)) return this.tasks.length === 0;
     // Under load, the next batch of a slow machine always waits.
-    const isBetweenBatches = 'applyAll' in this.ports.machine && !this.busy;
-    return isBetweenBatches ? this.tasks.every(({ kind }) => kind === 'apply') : this.tasks.length === 0;
+    return !this.busy && this.tasks.every(({ kind }) => kind === 'apply');
   }
 
   /** Whether a snapshot is being restored. */
