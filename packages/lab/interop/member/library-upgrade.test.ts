@@ -1,0 +1,73 @@
+/** A cluster of `synod/consensus` from a release that knew only JSON is upgraded a member at a time. */
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { freePorts } from '@synod/network/test/free-ports.ts';
+import { eventually } from '@synod/network/test/until.ts';
+import * as present from '@synod/server/replicated/replicate.ts';
+import { EARLIER_RELEASES, earlierRelease } from '../../harness/earlier-release.ts';
+
+/** Its state has a date, which JSON turns into a text. */
+function counter() {
+  let state = { sum: 0, since: new Date(0), types: {} as Record<string, true> };
+  return {
+    apply({ amount, at }: { amount: number; at: unknown }) {
+      state.types[typeof at] = true;
+      state.sum += amount;
+      return state.sum;
+    },
+    read: () => [state.sum, ...Object.keys(state.types)],
+    save: () => state,
+    load: (saved: typeof state) => {
+      state = saved;
+    },
+  };
+}
+
+for (const protocol of ['raft', 'paxos'] as const)
+  test(`${protocol}: RM9 both releases exchange commands and states, until all members are upgraded`, async (context) => {
+    const { directory } = earlierRelease(EARLIER_RELEASES[8]);
+    const earlier: typeof present = await import(
+      join(directory, 'packages/server/src/replicated/replicate.ts')
+    );
+    const peers = Object.fromEntries(
+      (await freePorts(3)).map((port, at) => [`m${at}`, `http://127.0.0.1:${port}`]),
+    );
+    const open = (at: number, { replicate }: typeof present) =>
+      replicate(counter(), {
+        name: `m${at}`,
+        peers,
+        protocol,
+        dataDirectory: join(directory, `m${at}`),
+      });
+    const members = await Promise.all([0, 1, 2].map((at) => open(at, earlier)));
+    context.after(async () => {
+      await Promise.all(members.map((member) => member.close()));
+      rmSync(directory, { recursive: true });
+    });
+    const command = { amount: 1, at: new Date(0) };
+    let sum = 0;
+    /** Meanwhile the others trim their logs, so the member needs their state. */
+    const restart = async (at: number, release: typeof present, types = ['string']) => {
+      await members[at]!.close();
+      for (const end = sum + 16_000; sum < end; sum += 1_000)
+        await Promise.all(Array.from({ length: 1_000 }, () => members[(at + 1) % 3]!.submit(command)));
+      members[at] = await open(at, release);
+      assert.deepEqual(await eventually('an answer', () => members[at]!.ask(null)), [sum, ...types]);
+      assert.equal(await members[at].submit({ amount: 1, at: '' }), ++sum);
+    };
+    for (const member of members) assert.equal(await member.submit(command), ++sum);
+    await restart(0, present);
+    await restart(1, present);
+    await restart(2, earlier);
+    await assert.rejects(members[0]!.submit(command, { id: 'x' }), /this release of Synod .* missing at m2/);
+    await restart(1, earlier);
+    await restart(1, present);
+    await restart(2, present);
+    sum++;
+    for (const member of members) assert.equal(await member.submit(command, { id: 'x' }), sum);
+    await restart(0, present, ['string', 'object']);
+    await members[0]!.close();
+    await assert.rejects(open(0, earlier), /from a newer release/);
+  });
