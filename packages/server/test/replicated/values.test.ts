@@ -103,6 +103,7 @@ test('a fingerprint tells content apart, but not what a correct `load` may chang
     new Set([1, 2]),
   ];
   assert.equal(new Set(values.map(fingerprintOf)).size, values.length);
+  assert.equal(fingerprintOf({ toJSON: assert.fail }), 0);
   const shared = [1];
   assert.equal(
     fingerprintOf({ a: shared, b: shared, c: new Set([1, 2]), d: new Date(0), e: undefined }),

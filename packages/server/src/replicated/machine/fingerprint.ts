@@ -13,9 +13,14 @@ export const THROWN = 1;
 /** A loop hashes a shorter string faster than a call into Node. */
 const SHORT_TEXT_LENGTH = 64;
 
+/** UNKNOWN if a getter or a `toJSON` of the value throws. A result that cannot be read must not stop every member. */
 export function fingerprintOf(value: unknown): number {
   if (!isObject(value)) return finished(mix(0, hashOfPrimitive(value)));
-  return new Fingerprinter(value).next(Number.POSITIVE_INFINITY)!;
+  try {
+    return new Fingerprinter(value).next(Number.POSITIVE_INFINITY)!;
+  } catch {
+    return UNKNOWN;
+  }
 }
 
 interface Visit {
