@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { persistently, until } from '@synod/network/test/until.ts';
 import { PROTOCOLS } from '../member/protocols.ts';
+import { counter } from './counter.ts';
 import { addressIn, alone, counters } from './operated-counters.ts';
 
 describe('leadership', { concurrency: true }, () => {
@@ -66,6 +67,30 @@ describe('leadership', { concurrency: true }, () => {
       assert.equal(reader.status().failure?.kind, 'removed');
     });
   }
+
+  for (const whenDiffers of ['stop', 'fetch'] as const)
+    test(`a leader that differs tells its listeners and ends its job: ${whenDiffers}`, async (context) => {
+      const { open, openWith, options } = await counters(context, 'raft', 3);
+      const odd = await openWith({ ...counter(), apply: () => -1 }, { ...options[0], whenDiffers });
+      const members = [odd, await open(options[1]), await open(options[2])];
+      const difference = new Promise<{ what: string }>((resolve) => odd.on('differs', resolve));
+      await persistently(() => members.find(({ isLeader }) => isLeader)!.handOver('m0'));
+      const signal = await new Promise<AbortSignal>((resolve) => odd.whileLeader(resolve));
+      await members[1]!.submit({ add: 1 });
+      assert.equal((await difference).what, 'result');
+      await until(() => signal.aborted);
+      assert.match(await odd.metrics(), /differences_total\{.*\} 1\n/);
+      if (whenDiffers === 'stop') assert.equal(odd.status().failure?.kind, 'differs');
+      else assert.equal(await persistently(() => odd.ask('value')), 1);
+    });
+
+  test('`rememberedIds` reaches the machine, and a logger that throws harms nothing', async (context) => {
+    const { open, options } = await counters(context, 'paxos', 1);
+    context.mock.method(process, 'emitWarning', () => {});
+    const member = await open({ ...options[0], rememberedIds: 1, logger: { ...console, info: assert.fail } });
+    for (const id of ['a', 'a', 'b', 'a']) await member.submit({ add: 1 }, { id });
+    assert.equal(await member.ask('value'), 3);
+  });
 });
 
 test('an unknown option of a method gets one warning, with or without a logger', async (context) => {

@@ -1,9 +1,15 @@
 /** Opens counters for the tests of operations, and closes them when the test ends. */
 import type { TestContext } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
-import { type ReplicatedState, type ReplicationOptions, replicate } from '../../src/replicated/replicate.ts';
+import {
+  type ReplicatedMachine,
+  type ReplicatedState,
+  type ReplicationOptions,
+  replicate,
+} from '../../src/replicated/replicate.ts';
 import { type Change, counter, optionsOf } from './counter.ts';
 
+export type CounterMachine = ReplicatedMachine<Change, number, 'value' | 'changes', number>;
 export type Counter = ReplicatedState<Change, number, 'value' | 'changes', number>;
 
 export async function counters(context: TestContext, protocol: 'raft' | 'paxos', size: number) {
@@ -12,8 +18,8 @@ export async function counters(context: TestContext, protocol: 'raft' | 'paxos',
   context.after(() => closeAll(opened));
   const lines: string[] = [];
   const keep = (line: string): void => void lines.push(line);
-  const open = async (options: ReplicationOptions): Promise<Counter> => {
-    const member = await replicate(counter(), {
+  const openWith = async (machine: CounterMachine, options: ReplicationOptions): Promise<Counter> => {
+    const member = await replicate(machine, {
       logger: { info: keep, warn: keep, error: keep },
       ...options,
     });
@@ -21,7 +27,8 @@ export async function counters(context: TestContext, protocol: 'raft' | 'paxos',
     return member;
   };
   return {
-    open,
+    openWith,
+    open: (options: ReplicationOptions) => openWith(counter(), options),
     lines,
     /** The first `size` of them exist. */
     options: (await optionsOf(context, protocol, size)) as [

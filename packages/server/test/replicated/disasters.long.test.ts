@@ -1,20 +1,72 @@
 /** The two ways out of a lost majority: a backup, and a survivor. */
 import assert from 'node:assert/strict';
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
 import { recover, replicate } from '../../src/replicated/replicate.ts';
 import { PROTOCOLS } from '../member/protocols.ts';
 import { counter } from './counter.ts';
-import { addressIn, alone, closeAll, counters } from './operated-counters.ts';
+import { addressIn, alone, type CounterMachine, closeAll, counters } from './operated-counters.ts';
 
 function broken(): never {
   throw new Error('out of order');
 }
 
+/** Its snapshot has 6 MB, and waits for `midway` after the first piece. */
+function counterOnDisk(midway: () => unknown = () => {}): CounterMachine {
+  const inner = counter();
+  let file = '';
+  return {
+    open(directory) {
+      file = join(directory, 'counter');
+      const [index, state] = existsSync(file)
+        ? JSON.parse(readFileSync(file, 'utf8'))
+        : [0, counter().save()];
+      inner.load(state);
+      return index;
+    },
+    applyBatch: (batch) => batch.map(({ command }) => inner.apply(command)),
+    commit: (index) => writeFileSync(file, JSON.stringify([index, inner.save()])),
+    read: inner.read,
+    async *snapshot() {
+      yield Buffer.from(JSON.stringify(inner.save()));
+      await midway();
+      yield Buffer.alloc(6_000_000, ' ');
+    },
+    restore: async (snapshot) => inner.load(JSON.parse(await text(snapshot))),
+  };
+}
+
 describe('disasters', { concurrency: true }, () => {
   for (const protocol of PROTOCOLS) {
+    test(`${protocol}: a machine on disk is backed up while it serves, restored, and recovered twice`, async (context) => {
+      const { openWith, options } = await counters(context, protocol, 2);
+      const file = `${options[0].dataDirectory}.backup`;
+      let midway = (): unknown => member.submit({ add: 100 });
+      const member = await openWith(
+        counterOnDisk(() => midway()),
+        alone(options[0]),
+      );
+      await member.submit({ add: 5 }, { id: 'paid' });
+      await member.backup(file);
+      midway = broken;
+      await assert.rejects(member.backup(file), /out of order/);
+      assert.equal(await member.ask('value'), 105);
+      await member.close();
+
+      // Its other founder never starts.
+      await (await openWith(counterOnDisk(), { ...options[1], restoreFrom: file })).close();
+      for (const value of [6, 7]) {
+        await recover(counterOnDisk(), options[1]);
+        const survivor = await openWith(counterOnDisk(), options[1]);
+        assert.equal(await survivor.submit({ add: 5 }, { id: 'paid' }), 5);
+        assert.equal(await survivor.submit({ add: 1 }), value);
+        await survivor.close();
+      }
+    });
+
     test(`${protocol}: a backup founds a cluster that keeps its ids, and refuses other data`, async (context) => {
       const { open, options } = await counters(context, protocol, 3);
       const [a, b, c] = options;
