@@ -23,6 +23,7 @@ export const NAMED_FILES: Readonly<Record<string, FileKind>> = {
   'server/test/cli/sim/sim.': 'searches',
   'server/test/cli/sim/worlds.': 'searches',
   'server/test/testing/deployments.': 'searches',
+  'server/test/testing/machines/whole-runs.': 'searches',
   'server/test/testing/random-faults.': 'searches',
   'playground/test/sandbox.': 'searches',
   'playground/test/seeds.': 'searches',

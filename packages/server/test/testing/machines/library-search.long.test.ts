@@ -1,0 +1,11 @@
+/** Searches for faults of `synod/consensus` with correct machines. `MACHINE_SEEDS=200` searches further. */
+import { test } from 'node:test';
+import { SEARCHES } from './library-searches.ts';
+
+const SEEDS = Number(process.env['MACHINE_SEEDS'] ?? 3);
+
+for (const [at, { title, run }] of SEARCHES.entries())
+  for (const protocol of ['raft', 'paxos'] as const)
+    test(`${protocol}: ${title}`, async () => {
+      for (let seed = 1; seed <= SEEDS; seed++) await run({ seed: at * SEEDS + seed, protocol });
+    });
