@@ -23,8 +23,8 @@ export function installExamplePackages(): void {
 }
 
 /** Applies to the modules that are imported afterwards. */
-export function resolveExampleImports(): void {
-  const example = pathToFileURL(`${ORDERS_EXAMPLE}/`).href;
+export function resolveExampleImports(directory = ORDERS_EXAMPLE): void {
+  const example = pathToFileURL(`${directory}/`).href;
   const parentURL = pathToFileURL(join(ORDERS_PACKAGES, 'package.json')).href;
   registerHooks({
     resolve(name, context, next) {
