@@ -21,7 +21,7 @@ import { hasRecords, removeJournal } from '../member/taken-part.ts';
 import { openImage, type Pieces } from './machine/images.ts';
 import { PIECE_BYTES } from './machine/limits.ts';
 import type { MachineImage } from './machine/user-machine.ts';
-import type { MemberHome } from './member-home.ts';
+import type { MachineHome } from './machine-home.ts';
 import { foundedBy } from './replication-options.ts';
 import { SURVIVOR_RULES } from './survivor.ts';
 
@@ -88,7 +88,7 @@ async function writePieces(
 }
 
 /** Fills a directory without data from `restoreFrom`. @throws StartFailure or InvalidError (as a rejection) */
-export async function restoreIfAsked(home: MemberHome): Promise<void> {
+export async function restoreIfAsked(home: MachineHome): Promise<void> {
   const { restoreFrom, dataDirectory, log } = home.config;
   const isUnfinished = existsSync(home.pathOf(RESTORING_MARK));
   if (restoreFrom === undefined) {
@@ -117,7 +117,7 @@ export async function restoreIfAsked(home: MemberHome): Promise<void> {
 }
 
 /** A member that never took part has none. One that has lost its journal may still have a newer state than the backup. */
-function hasData({ disk, config }: MemberHome): boolean {
+function hasData({ disk, config }: MachineHome): boolean {
   return disk.list(JOURNAL_DIRECTORY).length > 0 ? hasRecords(disk) : hasIdentityFile(config.dataDirectory);
 }
 
@@ -144,7 +144,7 @@ async function* piecesIn(file: FileHandle, each?: (piece: Uint8Array) => void): 
   }
 }
 
-async function restore(home: MemberHome, file: FileHandle, digest: string): Promise<void> {
+async function restore(home: MachineHome, file: FileHandle, digest: string): Promise<void> {
   const { dataDirectory, protocol, restoreFrom, log } = home.config;
   const { self, clusterId, founders } = foundedBy(home.config, digest);
   const identity = { memberId: self.id, clusterId, founders, acquaintances: founders };

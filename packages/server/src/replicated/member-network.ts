@@ -9,13 +9,13 @@ import { PeerTransport } from '../engine/transport/peer-transport.ts';
 import type { MemberIdentity } from '../member/identity-file.ts';
 import { PeerBook } from '../member/peer-book.ts';
 import { keepIdentity } from '../member/settle-identity.ts';
+import type { MachineHome } from './machine-home.ts';
 import type { MachineMember, MachineMemberEvent } from './machine-member.ts';
-import type { MemberHome } from './member-home.ts';
 import type { ReplicationFailure } from './replication-status.ts';
 import { type ClusterIds, clusterIdsOf } from './survivor.ts';
 
 export interface MemberNetworkParts {
-  readonly home: MemberHome;
+  readonly home: MachineHome;
   readonly identity: MemberIdentity;
   readonly observe: (event: MachineMemberEvent) => void;
   readonly lostPeer: () => void;

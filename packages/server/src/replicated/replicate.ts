@@ -7,7 +7,7 @@ import { checkChoice } from '@synod/sdk/argument-checks.ts';
 import { checkMachine } from './machine/application.ts';
 import type { ReplicatedMachine } from './machine/state-machines.ts';
 import { restoreIfAsked } from './machine-backups.ts';
-import { MemberHome, startError } from './member-home.ts';
+import { MachineHome, startError } from './machine-home.ts';
 import { ReplicatedMember } from './replicated-member.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { configOf, identityOf, type ReplicationOptions } from './replication-options.ts';
@@ -32,7 +32,7 @@ export type { AskOptions, SubmitOptions } from './machine-member.ts';
 export type { ReplicaMember } from './replica-membership.ts';
 export type { ReplicatedState, ReplicationEvents } from './replicated-state.ts';
 export type { ReplicationOptions } from './replication-options.ts';
-export type { ReplicationFailure, ReplicationStatus, SeenMember } from './replication-status.ts';
+export type { ReplicaMemberStatus, ReplicationFailure, ReplicationStatus } from './replication-status.ts';
 export type { RecoverOptions, SurvivorFacts } from './survivor.ts';
 
 /**
@@ -45,10 +45,10 @@ export async function replicate<Command, Result, Query, Answer, Saved>(
 ): Promise<ReplicatedState<Command, Result, Query, Answer>> {
   checkMachine(machine);
   const config = configOf(options);
-  let home: MemberHome | undefined;
+  let home: MachineHome | undefined;
   let tenancy: Tenancy | undefined;
   try {
-    home = new MemberHome(machine, config);
+    home = new MachineHome(machine, config);
     // A start that fails at the port has written nothing yet, so the next one may have other addresses.
     tenancy = await sharePort(config);
     await restoreIfAsked(home);
@@ -75,9 +75,9 @@ export async function recover<Command, Result, Query, Answer, Saved>(
   checkMachine(machine);
   const { dryRun = false, ...ofMember } = { ...options };
   checkChoice('dryRun', dryRun, [true, false]);
-  let home: MemberHome | undefined;
+  let home: MachineHome | undefined;
   try {
-    home = new MemberHome(machine, configOf(ofMember, 'recover()'));
+    home = new MachineHome(machine, configOf(ofMember, 'recover()'));
     return await recoverSurvivor(home, dryRun);
   } catch (error) {
     throw startError(error);

@@ -15,17 +15,17 @@ import { announcedVersion } from './machine/cluster-record.ts';
 import { TICKS_PER_ELECTION } from './machine/limits.ts';
 import type { MachineImage } from './machine/user-machine.ts';
 import { type WrittenBackup, writeBackup } from './machine-backups.ts';
+import type { MachineHome } from './machine-home.ts';
 import type { AskOptions, MachineMember, MachineMemberEvent, SubmitOptions } from './machine-member.ts';
-import type { MemberHome } from './member-home.ts';
 import { MemberNetwork } from './member-network.ts';
 import { HAND_OVER_ELECTIONS, type ReplicaMember, type ReplicaMembership } from './replica-membership.ts';
 import type { ReplicatedState, ReplicationEvents } from './replicated-state.ts';
 import { checkFile } from './replication-options.ts';
 import {
+  type ReplicaMemberStatus,
   type ReplicationFailure,
   ReplicationMetrics,
   type ReplicationStatus,
-  type SeenMember,
 } from './replication-status.ts';
 import type { Tenancy } from './shared-port.ts';
 
@@ -46,7 +46,7 @@ export class ReplicatedMember<Command, Result, Query, Answer>
 {
   private readonly failing = Promise.withResolvers<string>();
   readonly failed = this.failing.promise;
-  private readonly home: MemberHome;
+  private readonly home: MachineHome;
   private readonly log: Log;
   private readonly tenancy: Tenancy;
   private readonly network: MemberNetwork;
@@ -70,7 +70,7 @@ export class ReplicatedMember<Command, Result, Query, Answer>
   private closing: Promise<void> | undefined;
 
   /** Once `open` has resolved, `close` releases the directory and the port. */
-  constructor(home: MemberHome, identity: MemberIdentity, tenancy: Tenancy) {
+  constructor(home: MachineHome, identity: MemberIdentity, tenancy: Tenancy) {
     this.home = home;
     this.log = home.config.log;
     this.tenancy = tenancy;
@@ -276,7 +276,7 @@ export class ReplicatedMember<Command, Result, Query, Answer>
     return this.member.membership!;
   }
 
-  private seenMembers(): SeenMember[] {
+  private seenMembers(): ReplicaMemberStatus[] {
     const { member, members } = this;
     const { progress, role, durableIndex } = member.replica!.status();
     const confirmed = role === 'leader' ? [...progress, { id: member.id, matchIndex: durableIndex }] : [];

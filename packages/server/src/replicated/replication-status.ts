@@ -34,11 +34,11 @@ export interface ReplicationStatus {
   /** Why `failed` has resolved. */
   readonly failure: ReplicationFailure | undefined;
   /** All members, this one included. */
-  readonly members: readonly SeenMember[];
+  readonly members: readonly ReplicaMemberStatus[];
 }
 
 /** A member as the reporting one sees it. */
-export interface SeenMember extends ReplicaMember {
+export interface ReplicaMemberStatus extends ReplicaMember {
   /** True for the reporting member itself. */
   readonly isConnected: boolean;
   /** The last entry that it has confirmed. Only the leader knows it. */
@@ -115,7 +115,11 @@ export class ReplicationMetrics {
     own.histogram(`${PREFIX}command_seconds`, 'The duration of submit.', this.commands.seconds);
     own.histogram(`${PREFIX}read_seconds`, 'The duration of ask.', this.reads.seconds);
     own.histogram(`${PREFIX}sync_seconds`, 'The duration of a sync of the journal.', this.syncSeconds);
-    const byPeer = (name: string, help: string, read: (peer: SeenMember) => number | undefined): void =>
+    const byPeer = (
+      name: string,
+      help: string,
+      read: (peer: ReplicaMemberStatus) => number | undefined,
+    ): void =>
       own.gauges(PREFIX + name, help, () =>
         status.members
           .filter((peer) => peer.name !== status.name && read(peer) !== undefined)

@@ -32,7 +32,7 @@ import { hasRecords } from '../member/taken-part.ts';
 import { decodeBody } from './machine/entries.ts';
 import { TICKS_PER_ELECTION } from './machine/limits.ts';
 import type { UserMachine } from './machine/user-machine.ts';
-import type { MemberHome } from './member-home.ts';
+import type { MachineHome } from './machine-home.ts';
 import { identityOf, type ReplicationOptions } from './replication-options.ts';
 
 /** The options with which the survivor is opened. */
@@ -72,7 +72,7 @@ const RECORD_FILE = 'recovered.json';
 const RECORD_VERSION = 1;
 
 /** @throws StartFailure */
-export function clusterIdsOf(home: MemberHome, identity: MemberIdentity): ClusterIds {
+export function clusterIdsOf(home: MachineHome, identity: MemberIdentity): ClusterIds {
   const { isFinished, ...ids } = readRecord(home, identity);
   if (isFinished) return ids;
   throw new StartFailure(
@@ -81,7 +81,7 @@ export function clusterIdsOf(home: MemberHome, identity: MemberIdentity): Cluste
 }
 
 /** @throws InvalidError or StartFailure (as a rejection) */
-export async function recoverSurvivor(home: MemberHome, isDryRun: boolean): Promise<SurvivorFacts> {
+export async function recoverSurvivor(home: MachineHome, isDryRun: boolean): Promise<SurvivorFacts> {
   const { config, disk } = home;
   if (!hasRecords(disk)) throw unfit(`${config.dataDirectory} has no log`);
   const identity = await identityOf(config, disk);
@@ -116,7 +116,7 @@ export async function recoverSurvivor(home: MemberHome, isDryRun: boolean): Prom
 }
 
 /** Finds what makes this member unfit, before anything is changed. */
-async function examine(home: MemberHome, { memberId, acquaintances }: MemberIdentity, state: UserMachine) {
+async function examine(home: MachineHome, { memberId, acquaintances }: MemberIdentity, state: UserMachine) {
   await state.open();
   if (state.whyUnusable !== undefined) throw unfit(state.whyUnusable);
   const stateIndex = Math.max(state.appliedIndex, state.applier.machineIndex);
@@ -140,7 +140,7 @@ async function examine(home: MemberHome, { memberId, acquaintances }: MemberIden
 }
 
 /** A lost end of the journal is no obstacle: whoever recovers accepts the loss of the last commands. */
-function readLog({ disk, config }: MemberHome, stateIndex: number): RecoveredLog {
+function readLog({ disk, config }: MachineHome, stateIndex: number): RecoveredLog {
   const refuse = (error: JournalError): Error => unfit(describeJournalError(error).split('. ')[0]!);
   const read = recoverJournal(disk);
   if (!read.ok) throw refuse(read.error);
@@ -153,7 +153,7 @@ function readLog({ disk, config }: MemberHome, stateIndex: number): RecoveredLog
 }
 
 async function refuseIfMajorityRuns(
-  { config }: MemberHome,
+  { config }: MachineHome,
   { memberId, clusterId }: MemberIdentity,
   { memberships }: SurvivorPosition,
   others: readonly ListedMember[],
@@ -176,7 +176,7 @@ async function refuseIfMajorityRuns(
 }
 
 /** Applies the whole journal, however long that takes, and removes the others. */
-async function runAlone(home: MemberHome, identity: MemberIdentity): Promise<void> {
+async function runAlone(home: MachineHome, identity: MemberIdentity): Promise<void> {
   const tickMs = home.config.electionTimeoutMs / TICKS_PER_ELECTION;
   const member = home.member(identity);
   await member.open();
@@ -206,7 +206,7 @@ function unfit(why: string): InvalidError {
   );
 }
 
-function readRecord(home: MemberHome, identity: MemberIdentity): RecoveryRecord {
+function readRecord(home: MachineHome, identity: MemberIdentity): RecoveryRecord {
   const path = home.pathOf(RECORD_FILE);
   if (!existsSync(path)) return { clusterId: identity.clusterId, formerClusterIds: [], isFinished: true };
   try {
@@ -225,6 +225,6 @@ function readRecord(home: MemberHome, identity: MemberIdentity): RecoveryRecord 
   );
 }
 
-function writeRecord(home: MemberHome, record: RecoveryRecord): void {
+function writeRecord(home: MachineHome, record: RecoveryRecord): void {
   writeWhole(home.pathOf(RECORD_FILE), `${JSON.stringify({ version: RECORD_VERSION, ...record })}\n`);
 }

@@ -19,7 +19,7 @@ import type { ReplicationConfig } from './replication-options.ts';
 
 type Surroundings = Partial<Pick<MachineMemberParts, 'transport' | 'peers' | 'observe' | 'replicaOptions'>>;
 
-export class MemberHome {
+export class MachineHome {
   readonly config: ReplicationConfig;
   readonly disk: EndRecordingDisk;
   private readonly machine: AnyMachine;
