@@ -29,7 +29,7 @@ const PROGRAM = `import { connect, op, when } from 'synod';
 import { replicate } from 'synod/consensus';
 import { createRaft, type LogEffect } from 'synod/cores';
 import { openMember } from 'synod/embedded';
-import { type SimulatedCluster, simulateCluster } from 'synod/testing';
+import { type SimulatedCluster, simulateCluster, simulateMachine } from 'synod/testing';
 
 const synod = await connect(process.argv[2]!);
 await synod.put('greeting', 'hello');
@@ -59,6 +59,15 @@ const sums = await replicate(
 );
 console.log((await sums.submit(2)).toFixed());
 await sums.close();
+await simulateMachine({
+  machine() {
+    let total = 0;
+    return { apply: (add: number) => (total += add), read: () => total, save: () => total, load: (saved: number) => void (total = saved) };
+  },
+  command: (random) => random.below(9),
+  invariant: (machine) => machine.read() >= 0,
+  seed: 1,
+});
 createRaft({ id: 1, founders: [1], stored: [], random: Math.random }).drain() satisfies LogEffect[];
 `;
 

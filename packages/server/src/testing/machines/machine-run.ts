@@ -237,7 +237,7 @@ export class MachineRun implements HostSurroundings {
 
   private async upgrade(): Promise<void> {
     const host = this.random.shuffled(this.hosts).sort((one, other) => one.release - other.release)[0]!;
-    host.release++;
+    host.release = Math.min(host.release + 1, this.world.plan.factories.length - 1);
     await this.reopen(host);
     await this.pass(1, 3);
   }
@@ -263,7 +263,8 @@ export class MachineRun implements HostSurroundings {
       id = listed()!.id;
     });
     const host = new MachineHost(this, place, id);
-    host.release = lost.release;
+    // If the lost member was the last of its release, the cluster has left that version.
+    host.release = Math.max(lost.release, Math.min(...hosts.map(({ release }) => release)));
     hosts.push(host);
     host.start();
     await this.until(

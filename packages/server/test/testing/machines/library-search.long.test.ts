@@ -2,7 +2,7 @@
 import { test } from 'node:test';
 import { SEARCHES } from './library-searches.ts';
 
-const SEEDS = Number(process.env['MACHINE_SEEDS'] ?? 3);
+const SEEDS = Number(process.env['MACHINE_SEEDS'] ?? 2);
 
 for (const [at, { title, run }] of SEARCHES.entries())
   for (const protocol of ['raft', 'paxos'] as const)

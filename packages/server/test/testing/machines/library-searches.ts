@@ -12,6 +12,7 @@ export const SEARCHES = [Bank, DiskBank, EagerBank].flatMap((Kind) => [
     title: `a ${Kind.name} that differs fetches the others' state`,
     run: (choice: Choice) => oneDiffers(Kind, choice),
   },
+  { title: `${Kind.name} goes through a storm of crashes`, run: (choice: Choice) => storm(Kind, choice) },
 ]);
 
 function planOf(Kind: Kind, choice: Choice): MachinePlan {
@@ -30,6 +31,34 @@ function planOf(Kind: Kind, choice: Choice): MachinePlan {
 function allFaults(Kind: Kind, choice: Choice) {
   const upgrade = { factories: [() => new Kind(1), () => new Kind(2)], command: moveOrSwap };
   return new MachineRun({ ...planOf(Kind, choice), ...(choice.seed % 2 === 0 && upgrade) }).run();
+}
+
+/** Members crash again while they start, replay, save and restore. */
+function storm(Kind: Kind, choice: Choice) {
+  const run = new MachineRun(planOf(Kind, choice));
+  const random = run.world.randomFor('storm');
+  const points = [
+    'open',
+    'recovered',
+    'commit',
+    'snapshot',
+    'restore',
+    'stateDigest',
+    'snapshotReceived',
+    'snapshotWritten',
+    'trimmed',
+  ];
+  return run.run(async () => {
+    for (let round = 0; round < 60; round++) {
+      const host = random.pick(run.hosts);
+      if (random.chance(0.1)) host.crash();
+      else host.start();
+      host.crashesAfter = random.chance(0.7) ? random.pick(points) : undefined;
+      await run.world.sleep(random.skewed(1, 1200));
+    }
+    for (const host of run.hosts) host.crashesAfter = undefined;
+    await run.world.sleep(1000);
+  });
 }
 
 /** Gives one member more money, three times. It may crash while it finds out or fetches. */

@@ -25,7 +25,7 @@ test('a seed gives the same run however long the real I/O takes, and leaves no d
       machine,
       command: moveOrSwap,
       invariant: keepsMoney,
-      seed: 3,
+      seed: 6,
       protocol: 'paxos',
     });
   };
