@@ -135,10 +135,11 @@ class SharedPort {
   private turnAway(socket: Socket, tenant: string | undefined): void {
     const wanted =
       tenant === undefined ? 'the machine without a group' : `the group ${JSON.stringify(tenant)}`;
-    this.absences.report(socket.remoteAddress ?? 'unknown', {
-      kind: tenant === undefined ? 'noMachine' : 'noGroup',
-      reason: `a peer asked for ${wanted}, which is not open here`,
-    });
+    if (!this.tenancies.has(tenant))
+      this.absences.report(socket.remoteAddress ?? 'unknown', {
+        kind: tenant === undefined ? 'noMachine' : 'noGroup',
+        reason: `a peer asked for ${wanted}, which is not open here`,
+      });
     socket.end();
   }
 

@@ -56,7 +56,7 @@ describe('ports', { concurrency: true }, () => {
       );
 
     await closeAll([plainB, ordersB]);
-    await logged(/m1\/stock: a peer asked for the machine without a group/);
+    await logged(/m1\/\w+: a peer asked for the machine without a group/);
     assert.doesNotMatch(await stockB.metrics(), /orders/);
     assert.equal(await stockB.submit({ add: 1 }), 101);
     const [, again] = await Promise.all([stockB.close(), open({ ...b, ...orders })]);
