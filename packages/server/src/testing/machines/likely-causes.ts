@@ -8,6 +8,8 @@ export interface MachinePast {
   readonly version: number;
   /** The function that last gave it a state with commands in it. */
   readonly filledBy: 'load' | 'restore' | 'open' | undefined;
+  /** The `machineVersion` that wrote that state. */
+  readonly writer: number;
   /** Its latest use of the clock or of random numbers, such as "`apply` calls Date.now()". */
   readonly impurity: string | undefined;
   /** Whether it has applied several commands in one call. */
@@ -35,13 +37,25 @@ export function likelyCauses(one: MachinePast, other: MachinePast = one): string
   const both = [one, other];
   const causes = [
     ...both.map(impurityOf),
+    ...both.map((past) => past.writer > past.version && formOf(past)),
     one.release !== other.release && CAUSES.releases,
     ...both.map(({ filledBy }) => filledBy && CAUSES[filledBy]),
+    ...both.map(formOf),
     one.release > 0 && CAUSES.releases,
     both.some(({ hasBatched }) => hasBatched) && CAUSES.batches,
     both.every(({ impurity }) => impurity === undefined) && CAUSES.outside,
   ];
   return [...new Set(causes.filter((cause) => typeof cause === 'string'))];
+}
+
+/** Undefined unless the machine got its state from another release. */
+export function formOf({ member, version, writer }: MachinePast): string | undefined {
+  if (writer === version) return undefined;
+  const remedy =
+    writer > version
+      ? 'Keep the old form until `context.version` has risen.'
+      : 'A release must read the forms of earlier ones.';
+  return `${member} has version ${version}, and cannot read the state that version ${writer} wrote. ${remedy}`;
 }
 
 export function impurityOf({ impurity }: MachinePast): string | undefined {

@@ -117,12 +117,13 @@ export class MachineHost {
       life.member.tick();
       this.later(ELECTION_MS / TICKS_PER_ELECTION, tick);
     };
+    const causes = watched instanceof WatchedDiskMachine ? [CAUSES.open, CAUSES.shared] : [];
     life.member.open().then(
       () => {
         life.isOpen = true;
         this.later(0, tick);
       },
-      (error) => world.fail({ what: `${this.name} cannot start: ${messageOf(error)}`, causes: [], error }),
+      (error) => world.fail({ what: `${this.name} cannot start: ${messageOf(error)}`, causes, error }),
     );
   }
 

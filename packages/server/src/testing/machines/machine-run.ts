@@ -237,6 +237,11 @@ export class MachineRun implements HostSurroundings {
 
   private async upgrade(): Promise<void> {
     const host = this.random.shuffled(this.hosts).sort((one, other) => one.release - other.release)[0]!;
+    if (this.hosts.every((other) => other === host || other.release > host.release)) {
+      // The last old member falls behind, and gets a snapshot of the new release.
+      await this.partition(host, () => this.pass(5, 6));
+      await this.pass(2, 2);
+    }
     host.release = Math.min(host.release + 1, this.world.plan.factories.length - 1);
     await this.reopen(host);
     await this.pass(1, 3);

@@ -71,7 +71,7 @@ export class WatchedDiskMachine
     return this.call('open', async () => {
       this.isOpen = true;
       const index = await this.machine.open(directory);
-      this.filled('open', ledger.positionAt(index));
+      this.filled('open', { position: ledger.positionAt(index), writer: this.machineVersion });
       if (isRestoring || typeof index !== 'number') return index;
       if (index < committedIndex || index > highestIndex)
         world.fail({
@@ -132,7 +132,7 @@ export class WatchedDiskMachine
       if (!first.done) pieces.push(first.value);
     });
     try {
-      yield numberBytes(this.position);
+      yield Buffer.concat([this.position, this.machineVersion].map(numberBytes));
       await this.around.sleep(this.around.random.between(0, STREAM_MS_MAX));
       await this.really('snapshot', () => this.readToEnd(stream));
       yield Buffer.concat(pieces);
@@ -145,14 +145,14 @@ export class WatchedDiskMachine
     const bytes = await joinedPieces(snapshot);
     const pieceBytes = Math.ceil(bytes.length / this.around.random.between(1, 8));
     async function* pieces(): AsyncGenerator<Uint8Array> {
-      for (let at = NUMBER_BYTES; at < bytes.length; at += pieceBytes)
+      for (let at = 2 * NUMBER_BYTES; at < bytes.length; at += pieceBytes)
         yield new Uint8Array(bytes.subarray(at, at + pieceBytes));
     }
     await this.call('restore', async () => {
       // The machine may wait for its snapshots, which nobody reads while time stands still.
       for (const stream of this.streams.keys()) await this.readToEnd(stream);
       this.around.store.isRestoring = true;
-      this.filled('restore', bytes.readUInt32LE());
+      this.filled('restore', { position: bytes.readDoubleLE(), writer: bytes.readDoubleLE(NUMBER_BYTES) });
       await this.machine.restore(pieces());
     });
   }

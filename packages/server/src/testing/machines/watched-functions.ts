@@ -5,10 +5,15 @@ import type { ApplyContext, MachineFunctions } from '../../replicated/machine/st
 import type { NumberedCommand } from './command-ledger.ts';
 import { type KeptValue, keep, keepError } from './kept-values.ts';
 import { CAUSES } from './likely-causes.ts';
-import { COMMAND_FAILED, WatchedMachine, type WatchedMachineParts } from './watched-machine.ts';
+import {
+  COMMAND_FAILED,
+  type StateLabel,
+  WatchedMachine,
+  type WatchedMachineParts,
+} from './watched-machine.ts';
 
 type InMemory = MachineFunctions<unknown, unknown, unknown, unknown, unknown>;
-type Saved = readonly [position: number, saved: unknown];
+type Saved = readonly [label: StateLabel, saved: unknown];
 
 export class WatchedFunctions
   extends WatchedMachine<InMemory>
@@ -51,11 +56,11 @@ export class WatchedFunctions
   save(): Saved {
     const saved = this.parts.globals.call('`save`', () => this.machine.save());
     if (saved === undefined) throw new Error('it returned nothing');
-    return [this.position, saved];
+    return [{ position: this.position, writer: this.machineVersion }, saved];
   }
 
-  load([position, saved]: Saved): void {
-    this.filled('load', position);
+  load([label, saved]: Saved): void {
+    this.filled('load', label);
     try {
       this.parts.globals.call('`load`', () => this.machine.load(saved));
     } catch (error) {

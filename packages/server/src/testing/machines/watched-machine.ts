@@ -5,7 +5,7 @@ import type { CommandCodec, MachineSettings } from '../../replicated/machine/sta
 import { asBuffer } from '../../replicated/machine/values.ts';
 import type { CommandLedger, NumberedCommand } from './command-ledger.ts';
 import { type KeptValue, messageOf } from './kept-values.ts';
-import { CAUSES, impurityOf, type MachinePast } from './likely-causes.ts';
+import { CAUSES, formOf, impurityOf, type MachinePast } from './likely-causes.ts';
 import { type MachineWorld, START_DATE_MS } from './machine-world.ts';
 import { withGlobals } from './own-globals.ts';
 
@@ -19,10 +19,16 @@ export interface WatchedMachineParts {
   readonly isCompared: () => boolean;
 }
 
+/** Goes with each saved state and snapshot. See `MachinePast` for `writer`. */
+export interface StateLabel {
+  readonly position: number;
+  readonly writer: number;
+}
+
 /** The message of what the library gets for any error of a command. Clients tell it from the library's own errors. */
 export const COMMAND_FAILED = 'The machine refused the command';
 
-export const NUMBER_BYTES = 4;
+export const NUMBER_BYTES = 8;
 
 /** Before so many of its first commands, a machine is checked for changes that it did not make itself. */
 const GUARDED_COMMANDS = 50;
@@ -65,12 +71,14 @@ export abstract class WatchedMachine<Machine extends AnyMachine> implements Mach
   /** How many commands the state has. */
   protected position = 0;
   protected filledBy: MachinePast['filledBy'];
+  private writer: number;
   protected hasBatched = false;
   protected readonly parts: WatchedMachineParts;
 
   constructor(machine: Machine, parts: WatchedMachineParts) {
     this.machine = machine;
     this.parts = parts;
+    this.writer = machine.machineVersion ?? 1;
     this.machineVersion = machine.machineVersion ?? 1;
     if (machine.commandCodec !== undefined) this.commandCodec = this.numbered(machine.commandCodec);
   }
@@ -81,15 +89,16 @@ export abstract class WatchedMachine<Machine extends AnyMachine> implements Mach
 
   protected get past(): MachinePast {
     const { member, release, globals } = this.parts;
-    const { machineVersion: version, filledBy, hasBatched } = this;
-    return { member, release, version, filledBy, hasBatched, impurity: globals.impurity };
+    const { machineVersion: version, filledBy, writer, hasBatched } = this;
+    return { member, release, version, filledBy, writer, hasBatched, impurity: globals.impurity };
   }
 
   protected get isGuarded(): boolean {
     return this.position < this.parts.world.plan.setup.length + GUARDED_COMMANDS;
   }
 
-  protected filled(by: NonNullable<MachinePast['filledBy']>, position: number): void {
+  protected filled(by: NonNullable<MachinePast['filledBy']>, { position, writer }: StateLabel): void {
+    this.writer = writer;
     this.position = position;
     if (position > 0) this.filledBy = by;
   }
@@ -102,7 +111,8 @@ export abstract class WatchedMachine<Machine extends AnyMachine> implements Mach
 
   protected noteView(values: readonly KeptValue[], suspect: keyof typeof CAUSES | undefined): void {
     const by = this.past;
-    const cause = suspect && (impurityOf(by) ?? CAUSES[suspect]);
+    const cause =
+      suspect && (impurityOf(by) ?? (suspect === by.filledBy ? formOf(by) : undefined) ?? CAUSES[suspect]);
     if (this.parts.isCompared()) this.parts.ledger.viewed(this.position, { values, by }, cause);
   }
 
@@ -142,7 +152,7 @@ export abstract class WatchedMachine<Machine extends AnyMachine> implements Mach
     world.fail({
       what: `\`${name}\` failed at ${ledger.describe(this.past)}: ${messageOf(error)}`,
       at,
-      causes,
+      causes: [...causes, formOf(this.past) ?? []].flat(),
       error,
     });
   }
@@ -157,7 +167,7 @@ export abstract class WatchedMachine<Machine extends AnyMachine> implements Mach
       encode: ({ number, command }) =>
         Buffer.concat([numberBytes(number), globals.call(undefined, () => codec.encode(command))]),
       decode: (bytes) => {
-        const number = asBuffer(bytes).readUInt32LE();
+        const number = asBuffer(bytes).readDoubleLE();
         try {
           return { number, command: globals.call('`decode`', () => codec.decode(bytes.slice(NUMBER_BYTES))) };
         } catch (error) {
@@ -171,6 +181,6 @@ export abstract class WatchedMachine<Machine extends AnyMachine> implements Mach
 
 export function numberBytes(number: number): Buffer {
   const bytes = Buffer.alloc(NUMBER_BYTES);
-  bytes.writeUInt32LE(number);
+  bytes.writeDoubleLE(number);
   return bytes;
 }

@@ -159,6 +159,23 @@ export const LATE_FAULTS: Readonly<Record<string, Fault>> = {
     command: moveOrSwap,
     says: /kind: 'swap'.*Likely cause: The releases/s,
   },
+  'a new form of the state that the old release cannot load': {
+    machine: [
+      bank({}),
+      bank(
+        {
+          save() {
+            return { inner: this.state } as object;
+          },
+          load(saved) {
+            Object.assign(this.state, 'inner' in saved ? saved.inner : saved);
+          },
+        },
+        2,
+      ),
+    ],
+    says: /Likely cause: m\d has version 1, and cannot read the state that version 2 wrote/,
+  },
   'an index that is not stored': {
     machine: diskBank({
       commit() {
