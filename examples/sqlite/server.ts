@@ -41,7 +41,7 @@ const ROUTES: Record<string, (body: Record<string, unknown>, once: { id?: string
       once,
     ),
   'POST /query': ({ query, stale }) => member.ask(statementOf(query), { stale: stale === true }),
-  'GET /status': () => ({ leader: member.leader }),
+  'GET /status': () => member.status(),
   'GET /members': () => member.members,
   'POST /members': ({ address }) => member.addMember(String(address)),
   'DELETE /members': ({ name }) => member.removeMember(String(name)),

@@ -59,7 +59,7 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
     {
       name: 'package',
       isBackground: true,
-      steps: steps('SYNOD_NODE_VERSIONS= npm run test:package', `${SQLITE_DRILL} --short`),
+      steps: steps('SYNOD_NODE_VERSIONS= npm run test:package', `${SQLITE_DRILL} --short --no-build`),
     },
     {
       name: 'nemesis',

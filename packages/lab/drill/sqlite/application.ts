@@ -17,12 +17,19 @@ export const SQLITE_BUGS: Readonly<Record<string, Edit>> = {
   'no-id': ['server.ts', "'idempotency-key'", "'other'"],
   'no-commit': ['sqlite-machine.ts', '; COMMIT; BEGIN', ''],
   'no-version': ['sqlite-machine.ts', '? 2 : 1', '? 1 : 1'],
-  'whole-snapshot': ['sqlite-machine.ts', 'incoming, snapshot', 'incoming, await Array.fromAsync(snapshot)'],
+  leak: [
+    'sqlite-machine.ts',
+    'return results',
+    '(this.kept ??= []).push(Buffer.alloc(2e6, 1)); return results',
+  ],
 };
 
 export function installApplication(directory: string, bug: Edit | undefined): void {
   assert.ok(
-    succeeds(['npm', 'pack', '--loglevel=error', '--pack-destination', directory], 'show'),
+    succeeds(
+      ['npm', 'pack', '--ignore-scripts', '--loglevel=error', '--pack-destination', directory],
+      'show',
+    ),
     'npm pack failed',
   );
   installWithNpm(directory, { synod: `file:${globSync('*.tgz', { cwd: directory })[0]}` });

@@ -26,8 +26,8 @@ export class Ledger {
     this.cluster = cluster;
   }
 
-  /** Resolves when `work` is done and every transfer has its answer. */
-  async during(work: () => Promise<void>): Promise<void> {
+  /** Each client sends a transfer `everyMs`. Resolves when `work` is done and every transfer has its answer. */
+  async during(everyMs: number, work: () => Promise<void>): Promise<void> {
     await this.cluster.execute(
       ['CREATE TABLE accounts (id INTEGER PRIMARY KEY, balance)'],
       ['INSERT INTO accounts SELECT key, value FROM json_each(?)', JSON.stringify(this.balances)],
@@ -37,12 +37,12 @@ export class Ledger {
     );
     let isDone = false;
     const clients = Array.from({ length: CLIENTS }, async () => {
-      while (!isDone) await Promise.all([this.transfer(), sleep(40)]);
+      while (!isDone) await Promise.all([this.transfer(), sleep(everyMs)]);
     });
     await Promise.all([...clients, work().finally(() => (isDone = true))]);
   }
 
-  async progress(count = 2 * CLIENTS): Promise<void> {
+  async progress(count = CLIENTS + 1): Promise<void> {
     const goal = this.acknowledged.length + count;
     await until('transfers go on', () => this.acknowledged.length >= goal, { withinMs: PATIENCE_MS });
   }

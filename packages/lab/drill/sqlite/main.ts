@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { until } from '@synod/network/test/until.ts';
 import { Command, Option } from 'commander';
+import { buildPackage } from '../../harness/install.ts';
 import type { MemberProcess } from '../../harness/member-process.ts';
 import { removeData } from '../../harness/remove-data.ts';
 import { installApplication, SQLITE_BUGS } from './application.ts';
@@ -29,13 +30,15 @@ const command = new Command('npm run drill:sqlite --')
   )
   .addOption(new Option('--consensus <name>').choices(['raft', 'paxos']).default('raft'))
   .addOption(new Option('--plant <bug>', 'build a bug into the example').choices(Object.keys(SQLITE_BUGS)))
+  .option('--no-build', 'pack dist/ as it is')
   .parse();
 const {
   megabytes,
   consensus,
   short,
+  build,
   plant = '',
-} = command.opts<{ megabytes: number; consensus: string; short?: true; plant?: string }>();
+} = command.opts<{ megabytes: number; consensus: string; short?: true; build: boolean; plant?: string }>();
 if (!(megabytes >= MEGABYTES_MIN)) command.error(`error: --megabytes takes at least ${MEGABYTES_MIN}`);
 
 const directory = mkdtempSync(join(tmpdir(), 'synod-drill-sqlite-'));
@@ -49,11 +52,12 @@ let kills = 0;
 let documents = 0;
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => end(1));
 try {
+  if (build) buildPackage();
   installApplication(directory, SQLITE_BUGS[plant]);
   for (const name of ['a', 'b', 'c']) cluster.members.push(await cluster.create(name));
   await cluster.start(...cluster.members);
   report('started from the installed package');
-  await ledger.during(async () => {
+  await ledger.during(short ? 250 : 50, async () => {
     for (const step of [sendBadRequests, fill, killInTurns, replaceMember, upgrade]) await step();
   });
   for (const member of cluster.members) {
@@ -129,23 +133,27 @@ async function replaceMember(): Promise<void> {
   const added = await cluster.create('d');
   await cluster.request({ route: 'POST /members', body: { address: added.peerUrl } });
 
-  const hold = join(directory, 'hold');
-  writeFileSync(hold, '');
+  for (const call of ['sending', 'restoring']) writeFileSync(join(directory, `hold-${call}`), '');
   cluster.spawn(added);
-  const sender = await until('a member sends a snapshot', () =>
-    cluster.members.find((member) => member.log().includes('"call":"snapshot"')),
-  );
-  await kill(sender);
-  await cluster.start(sender);
-  await added.until('it restores a snapshot', () => added.log().includes('"call":"restoring"'), PATIENCE_MS);
-  await kill(added);
-  rmSync(hold);
-  await cluster.start(added);
+  await cluster.start(await killWhile('sending', cluster.members));
+  await cluster.start(await killWhile('restoring', [added]));
   await added.until('it votes', async () =>
     (await cluster.request<{ votes: boolean }[]>({ route: 'GET /members' })).every(({ votes }) => votes),
   );
   cluster.members.push(added);
   report(`replaced ${lost.name} by d, and killed the sender and the receiver of its snapshot`);
+}
+
+/** Kills the member whose snapshot the probe holds, and lets later snapshots pass. */
+async function killWhile(call: string, members: readonly MemberProcess[]): Promise<MemberProcess> {
+  const isHeld = (member: MemberProcess): boolean => member.log().includes(`"call":"${call}"`);
+  const victim = await until(`a member is ${call} a snapshot`, () => members.find(isHeld), {
+    withinMs: PATIENCE_MS + 1000 * megabytes,
+    everyMs: 250,
+  });
+  await kill(victim);
+  rmSync(join(directory, `hold-${call}`));
+  return victim;
 }
 
 async function upgrade(): Promise<void> {
@@ -160,7 +168,7 @@ async function upgrade(): Promise<void> {
     await ledger.progress();
   }
   ledger.isConditional = true;
-  await ledger.progress(100);
+  await ledger.progress(40);
   assert.match((await tryNewCommand()).text, /found no row/);
   report('upgraded one by one; the new command was refused until all had it');
 }

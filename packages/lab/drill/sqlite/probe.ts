@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface MachineCall {
-  readonly call: 'open' | 'apply' | 'commit' | 'snapshot' | 'restoring' | 'restored';
+  readonly call: 'open' | 'apply' | 'commit' | 'sending' | 'restoring';
   readonly indexes: readonly number[];
   /** Since the start of the process. */
   readonly atMs: number;
@@ -18,15 +18,18 @@ function note(call: MachineCall['call'], indexes: number[] = []): void {
   writeSync(1, `${JSON.stringify({ call, indexes, atMs: Math.round(performance.now()) })}\n`);
 }
 
-/** While the file `hold` exists, a snapshot stops after its first piece. So a kill cannot come too late. */
-async function* held(pieces: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+/** While the file `hold-CALL` exists, a snapshot stops after its first piece. So a kill cannot come too late. */
+async function* held(
+  call: 'sending' | 'restoring',
+  pieces: AsyncIterable<Uint8Array>,
+): AsyncIterable<Uint8Array> {
   let isFirst = true;
   for await (const piece of pieces) {
     yield piece;
     if (!isFirst || piece.length === 0) continue;
     isFirst = false;
-    note('restoring');
-    while (existsSync(join(folder, '../hold'))) await sleep(20);
+    note(call);
+    while (existsSync(join(folder, `../hold-${call}`))) await sleep(20);
   }
 }
 
@@ -48,12 +51,10 @@ Object.assign(prototype, {
     note('commit', [index]);
   },
   snapshot() {
-    note('snapshot');
-    return snapshot.call(this);
+    return held('sending', snapshot.call(this));
   },
-  async restore(pieces: AsyncIterable<Uint8Array>) {
-    await restore.call(this, held(pieces));
-    note('restored');
+  restore(pieces: AsyncIterable<Uint8Array>) {
+    return restore.call(this, held('restoring', pieces));
   },
 });
 await import(join(folder, 'server.ts'));

@@ -42,6 +42,8 @@ export class SqlCluster {
 
   spawn(member: MemberProcess): void {
     member.spawn([
+      // V8 would let its young generation grow by 100 MB over minutes, which looks like growth with the database.
+      '--max-semi-space-size=16',
       join(import.meta.dirname, 'probe.ts'),
       join(this.directory, `v${this.version}`),
       `--name=${member.name}`,
