@@ -42,6 +42,8 @@ const {
 if (!(megabytes >= MEGABYTES_MIN)) command.error(`error: --megabytes takes at least ${MEGABYTES_MIN}`);
 
 const directory = mkdtempSync(join(tmpdir(), 'synod-drill-sqlite-'));
+// Otherwise each start strips the types again.
+process.env['NODE_COMPILE_CACHE'] = join(directory, 'compile-cache');
 const cluster = new SqlCluster(directory, [
   `--protocol=${consensus}`,
   ...(short ? ['--election-ms=300'] : []),

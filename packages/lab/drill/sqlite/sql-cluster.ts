@@ -86,6 +86,7 @@ export class SqlCluster {
     };
     const { status, text } = await until(`${request.route} has an answer`, attempt, {
       withinMs: PATIENCE_MS,
+      everyMs: 100,
     });
     assert.equal(status, 200, `${request.route}: ${text}`);
     return JSON.parse(text);
