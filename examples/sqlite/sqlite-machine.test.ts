@@ -131,3 +131,10 @@ test('the digest ignores commits, and comes to a changed row in the middle of a 
   );
   assert.ok(checks.includes(false));
 });
+
+test('a row that cannot be read does not make the digest stop the member', async (context) => {
+  const { machine, execute } = await opened(context);
+  execute('ALTER TABLE t ADD broken AS (json(v))');
+  assert.throws(() => machine.read(['SELECT * FROM t']), /malformed JSON/);
+  assert.doesNotThrow(() => machine.stateDigest());
+});

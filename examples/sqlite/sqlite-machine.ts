@@ -109,7 +109,12 @@ export class SqliteMachine implements DiskMachine<SqlCommand, SqlResult[], State
   stateDigest(): string {
     const hash = createHash('sha256');
     const add = (sql: string): void => {
-      for (const row of this.database.rows([sql])) hash.update(JSON.stringify(row));
+      try {
+        for (const row of this.database.rows([sql])) hash.update(JSON.stringify(row));
+      } catch (error) {
+        // A client's generated column can fail, which must not stop the members.
+        clientError(error);
+      }
     };
     add('SELECT name, sql FROM sqlite_schema ORDER BY name, type');
     const share = (Number(this.transaction().value('SELECT commands FROM _replica')) * Math.SQRT2) % 1;

@@ -119,7 +119,7 @@ async function killInTurns(): Promise<void> {
     const victims = { leader: [leader], follower: [follower], all: cluster.members }[whom];
     await Promise.all(victims.map(kill));
     if (whom !== 'all') await ledger.progress();
-    await cluster.start(...victims);
+    await cluster.start(...victims).finally(() => checkReplays(cluster.members));
     await ledger.progress();
   }
   report(`killed and restarted: ${turns.join(', ')}`);
