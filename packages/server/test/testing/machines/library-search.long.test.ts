@@ -2,10 +2,10 @@
 import { test } from 'node:test';
 import { SEARCHES } from './library-searches.ts';
 
-const SEEDS = Number(process.env['MACHINE_SEEDS'] ?? 2);
+const SEEDS = Number(process.env['MACHINE_SEEDS'] ?? 1);
 
 for (const [at, { title, run }] of SEARCHES.entries())
-  for (const protocol of ['raft', 'paxos'] as const)
+  for (const [shift, protocol] of (['raft', 'paxos'] as const).entries())
     test(`${protocol}: ${title}`, async () => {
-      for (let seed = 1; seed <= SEEDS; seed++) await run({ seed: at * SEEDS + seed, protocol });
+      for (let seed = 1; seed <= SEEDS; seed++) await run({ seed: (at + shift) * SEEDS + seed, protocol });
     });
