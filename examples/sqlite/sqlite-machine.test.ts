@@ -1,5 +1,6 @@
 /** Calls the machine as the library does. Needs no cluster. */
 import assert from 'node:assert/strict';
+import { pbkdf2 } from 'node:crypto';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -101,6 +102,8 @@ test('a full disk throws, and the machine opens again at its last commit', async
 
 test('each open snapshot keeps the state of its first piece', async (context) => {
   const { machine, directory, execute, ids, reopen } = await opened(context);
+  // Keeps Node's threads busy, so that the copies begin after later commits.
+  for (let job = 0; job < 4; job++) pbkdf2('', '', 200_000, 32, 'sha256', () => undefined);
   const streams = [];
   for (const index of [1, 2, 3]) {
     machine.commit(index);

@@ -17,6 +17,8 @@ const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 const EXAMPLES = {
   'examples/worker.test.ts': 'scripts/package.test.ts',
   'examples/orders/shop.test.ts': 'packages/lab/test/examples/orders.test.ts',
+  'examples/sqlite/sqlite-machine.test.ts': 'packages/lab/test/examples/sqlite.test.ts',
+  'examples/sqlite/simulation.test.ts': 'packages/lab/test/examples/sqlite-simulation.long.test.ts',
 };
 
 function filesOf(command: string): string[] {
