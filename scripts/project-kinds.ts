@@ -31,6 +31,7 @@ void replicate(
   { dataDirectory: 'sums-' + process.pid, name: 'a', peers: { a: 'http://127.0.0.1:0' } },
 ).then(async (sums) => {
   console.log((await sums.submit(2)).toFixed());
+  if (!(await sums.metrics()).includes('synod_consensus_is_leader')) throw new Error('no metrics');
   await sums.close();
 });
 `;

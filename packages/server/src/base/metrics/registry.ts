@@ -4,8 +4,8 @@
  */
 import { createRequire } from 'node:module';
 import type { Registry } from 'prom-client';
-
-const require = createRequire(import.meta.url);
+// @ts-expect-error The part has no types. It is imported, so that a bundle with `synod/consensus` includes it.
+import RegistryOfPrometheus from 'prom-client/lib/registry.js';
 
 /** All but the processor time, which needs the tracing library, and the lag of the event loop. `process-metrics.ts` adds those. */
 const PROCESS_METRICS = [
@@ -25,11 +25,11 @@ const PROCESS_METRICS = [
 type AddMetric = (registry: Registry) => void;
 
 export function emptyRegistry(): Registry {
-  const RegistryOfPrometheus = require('prom-client/lib/registry') as typeof Registry;
   return new RegistryOfPrometheus();
 }
 
 export function newRegistry(): Registry {
+  const require = createRequire(import.meta.url);
   const registry = emptyRegistry();
   for (const name of PROCESS_METRICS) {
     const addMetric = require(`prom-client/lib/metrics/${name}`) as AddMetric;
