@@ -1,4 +1,4 @@
-/** `synod/cores`: the consensus algorithms alone, for programs that bring their own transport and storage. Every export is a promise. */
+/** `synod/cores`: the consensus algorithms alone, for programs that bring their own transport and storage. No export may ever be removed. */
 import type { LogCore, LogCoreOptions } from './log-core.ts';
 import { StandaloneCore } from './standalone-core.ts';
 

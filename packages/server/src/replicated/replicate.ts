@@ -1,5 +1,5 @@
 /**
- * `synod/consensus`: replicates an application's own state over Raft or Multi-Paxos. The application gives four functions; the
+ * `synod/consensus`: replicates an application's own state over Raft or Multi-Paxos. The application gives a machine. The
  * journal, snapshots, elections and linearizable reads are the ones that Synod's server uses.
  */
 
