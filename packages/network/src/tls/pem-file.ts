@@ -16,7 +16,7 @@ export function pemProblem(pem: Buffer, what: 'certificate' | 'key'): string | u
   const label = what === 'certificate' ? 'CERTIFICATE-----' : 'PRIVATE KEY-----';
   if (!pem.includes(label)) return `has no ${what === 'key' ? 'private key' : what} in PEM`;
   if (what === 'key' && pem.includes('ENCRYPTED'))
-    return 'is encrypted, and a member cannot ask for the passphrase: write it without one (openssl pkey -in FILE -out FILE)';
+    return 'is encrypted, and a member cannot ask for the passphrase: write a copy without one (openssl pkey -in FILE -out OTHER_FILE)';
   return undefined;
 }
 
