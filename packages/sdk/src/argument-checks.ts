@@ -28,7 +28,10 @@ export function checkChoice(name: string, given: unknown, choices: readonly unkn
 /** Undefined passes, because it stands for the default. @throws InvalidError */
 export function checkMilliseconds(name: string, given: number | undefined): void {
   if (given !== undefined && !(Number.isFinite(given) && given > 0))
-    throw new InvalidError(`\`${name}\` is ${given}`, 'Give a number of milliseconds, more than 0.');
+    throw new InvalidError(
+      `\`${name}\` is ${shownNumber(given)}`,
+      'Give a number of milliseconds, more than 0.',
+    );
 }
 
 /**
@@ -73,5 +76,13 @@ function lostInJson(value: unknown): string | undefined {
 /** Undefined passes, because it stands for the default. @throws InvalidError */
 export function checkWhole(name: string, given: number | undefined, min: number, max: number): void {
   if (given !== undefined && !(Number.isInteger(given) && given >= min && given <= max))
-    throw new InvalidError(`\`${name}\` is ${given}`, `Give a whole number from ${min} to ${max}.`);
+    throw new InvalidError(
+      `\`${name}\` is ${shownNumber(given)}`,
+      `Give a whole number from ${min} to ${max}.`,
+    );
+}
+
+/** A text from the environment would look like the number that is asked for. */
+function shownNumber(given: unknown): string {
+  return typeof given === 'string' ? `${given}, as a string` : String(given);
 }

@@ -32,12 +32,11 @@ export function libraryLog(who: string, logger: ReplicationLogger | undefined): 
     (message: string, facts: LogFacts = {}): void => {
       if (logger === undefined && level === 'info') return;
       const line = `synod ${who}: ${inLibraryTerms(message)}${textOf(facts)}`;
-      try {
-        if (logger === undefined) warnOnce(message, line);
-        else logger[level](line);
-      } catch (error) {
-        warnOnce('logger', `\`logger.${level}\` threw ${inspect(error)} for: ${line}`);
-      }
+      if (logger === undefined) warnOnce(message, line);
+      else
+        (async () => logger[level](line))().catch((error) =>
+          warnOnce('logger', `\`logger.${level}\` threw ${inspect(error)} for: ${line}`),
+        );
     };
   return { debug: () => undefined, info: at('info'), warn: at('warn'), error: at('error') };
 }
@@ -46,6 +45,10 @@ export function libraryLog(who: string, logger: ReplicationLogger | undefined): 
 export function inLibraryTerms(message: string): string {
   return message
     .replace(/synod member add \S+ --peer-urls=(\S+)/, "`addMember('$1')`")
+    .replace(
+      'a message that cannot be read',
+      '$&. Give all members the same `protocol`, and the member that had another an empty directory.',
+    )
     .replace('--peer-skip-client-san-verification', '`tls.checksAddress: false`')
     .replace(/"synod rebuild .*/, 'remove it, empty its data directory, and add it again.')
     .replace(/( and)? --(initial-cluster(-token)?|data-dir|consensus)/g, inOptions);

@@ -31,7 +31,7 @@ import type { MemberIdentity } from '../member/identity-file.ts';
 import { StartFailure } from '../member/start-failure.ts';
 import type { AnyMachine } from './machine/application.ts';
 import { announcedVersion, announcementOf } from './machine/cluster-record.ts';
-import { describeDifference, type StateDifference } from './machine/comparison.ts';
+import { describeDifference, describeDispute, type StateDifference } from './machine/comparison.ts';
 import { encodeBody } from './machine/entries.ts';
 import {
   LAGGARD_LOG_BYTES_MAX,
@@ -44,7 +44,7 @@ import { errorOf, MachineCalls } from './machine/machine-calls.ts';
 import { PeerTalk } from './machine/peer-talk.ts';
 import type { CommandOutcome } from './machine/remembered-ids.ts';
 import { UNUSABLE_MARK } from './machine/state-files.ts';
-import { type MachineImage, UserMachine } from './machine/user-machine.ts';
+import { type MachineImage, STALLED, UserMachine } from './machine/user-machine.ts';
 import { ReplicaMembership } from './replica-membership.ts';
 
 /** The options of `submit`. */
@@ -196,6 +196,8 @@ export class MachineMember {
     membership.tick();
     talk.tick();
     calls.tick();
+    if (this.state.tick())
+      this.parts.log.warn(`Answers wait, because ${STALLED}. If it hangs, end the process.`);
     if (++this.ticks % TICKS_PER_ELECTION === 0) this.state.commitSoon();
   }
 
@@ -274,7 +276,8 @@ export class MachineMember {
   /** Makes the name, the version and this start known. The others then notice if this member comes back without its data. */
   private announce(): void {
     const { name, peerUrls } = this.parts;
-    const clientUrls = announcementOf(this.state.application.version);
+    const { version, machine } = this.state.application;
+    const clientUrls = announcementOf(version, machine.commandCodec !== undefined);
     const command = { module: 'members', kind: 'publish', id: this.id, name, peerUrls, clientUrls } as const;
     this.running!.proposals.propose(encodeBody({ kind: 'members', command }), (failure) => {
       if (failure === 'timeout') this.announce();
@@ -344,8 +347,7 @@ export class MachineMember {
       state,
       nowMs,
       propose: (step, done) => proposals.propose(encodeBody(step), done),
-      disputed: (index) =>
-        log.info(`The members differ before index ${index}. Answers wait until a majority agrees.`),
+      disputed: (index) => log.warn(`Answers wait, because ${describeDispute(index)}.`),
     });
     const calls = new MachineCalls({
       state,

@@ -2,6 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type Observer, memberId as toMemberId } from '@synod/consensus';
+import { isSecureUrl } from '@synod/network/sockets/socket-url.ts';
 import { checkChoice } from '@synod/sdk/argument-checks.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
 import { orAborted } from '@synod/sdk/requests.ts';
@@ -175,6 +176,11 @@ export class ReplicatedMember<Command, Result, Query, Answer>
 
   async addMember(address: string, options?: { readonly votes?: boolean }): Promise<void> {
     checkChoice('votes', options?.votes, [true, false]);
+    if (this.home.config.peerTls === undefined && isSecureUrl(String(address)))
+      throw new InvalidError(
+        `${address} uses TLS, and this member has no certificate`,
+        'Give an address with http://, or give all members `tls`.',
+      );
     await this.membership().add(address, this.checked('addMember', options));
   }
 

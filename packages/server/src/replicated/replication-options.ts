@@ -159,8 +159,9 @@ export function foundedBy(
 
 /** @returns the absolute path @throws InvalidError */
 export function checkFile(what: string, file: unknown): string {
-  if (typeof file === 'string' && file !== '') return resolve(file);
-  throw new InvalidError(`${what} is no path`, 'Give the path of a file, as a string.');
+  // Errors quote paths, so the text of a key must not pass for a path.
+  if (typeof file === 'string' && file !== '' && !file.includes('-----BEGIN')) return resolve(file);
+  throw new InvalidError(`${what} is no path`, 'Give the path of a file as a string, not its content.');
 }
 
 function checkValues(options: ReplicationOptions): void {
@@ -205,8 +206,8 @@ function listenUrlOf(text: string, isSecure: boolean): string {
 
 function tlsOf({ cert, key, ca, checksAddress = true }: NonNullable<ReplicationOptions['tls']>): TlsConfig {
   return {
-    own: { certificateFile: resolve(cert), keyFile: resolve(key) },
-    authoritiesFile: resolve(ca),
+    own: { certificateFile: checkFile('`tls.cert`', cert), keyFile: checkFile('`tls.key`', key) },
+    authoritiesFile: checkFile('`tls.ca`', ca),
     requiresCertificate: true,
     checksAddress,
     commonNameIsUser: false,

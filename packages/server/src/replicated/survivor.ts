@@ -47,7 +47,7 @@ export interface SurvivorFacts {
   readonly lastEpoch: number;
   /** The position of its last entry. */
   readonly lastIndex: number;
-  /** Its files show that the log is committed up to here. */
+  /** Its files show that the log is committed up to here. The recovery keeps the later entries too. */
   readonly commitIndex: number;
   /** The other members, which the recovery removes. One that never started is listed by its address. */
   readonly removed: readonly string[];

@@ -1,7 +1,7 @@
 /** What a command brings along: its id, its bytes and its context. And machines that keep their state on disk. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { eventually } from '@synod/network/test/until.ts';
+import { eventually, until } from '@synod/network/test/until.ts';
 import { PeerTalk } from '../../src/replicated/machine/peer-talk.ts';
 import { encodeValue } from '../../src/replicated/machine/values.ts';
 import type { ApplyContext } from '../../src/replicated/replicate.ts';
@@ -90,8 +90,27 @@ describe('commands', { concurrency: true }, () => {
       encode: (amount: number) => buffer.fill(amount),
       decode: ([amount]: Uint8Array) => 10 * amount!,
     };
-    const [member] = (await clusterOf(context, 'raft', [{ ...sums(), commandCodec }])).members;
-    assert.deepEqual(await Promise.all([member!.submit(1), member!.submit(2)]), [10, 30]);
+    const { members, reopen } = await clusterOf(context, 'raft', [{ ...sums(), commandCodec }, sums()]);
+    await members[1]!.submit(0);
+    await members[0]!.ask(null);
+    const waiting = Promise.all([members[0]!.submit(1), members[0]!.submit(2)]);
+    assert.equal(await members[1]!.submit(0), 0, 'the commands wait for the codec');
+    await reopen(1, { ...sums(), commandCodec });
+    assert.deepEqual(await waiting, [10, 30]);
+    assert.match(await (await reopen(0, sums())).failed, /needs a `commandCodec`/);
+  });
+
+  test('a leader whose machine hangs says so, and hands over', async (context) => {
+    const machines = [sumsOnDisk(), sumsOnDisk(), sumsOnDisk()];
+    const hung = Promise.withResolvers<void>();
+    context.after(() => hung.resolve());
+    const { members } = await clusterOf(context, 'paxos', machines);
+    const leader = await until(() => members.find(({ isLeader }) => isLeader));
+    machines[members.indexOf(leader)]!.commit = () => hung.promise;
+    await leader.submit(1);
+    await until(() => leader.status().doubt?.includes('has been busy') && !leader.isLeader);
+    hung.resolve();
+    assert.equal(await leader.submit(1), 2);
   });
 
   test('RM6 a batch that fails is not committed, and is applied again at the next start', async (context) => {
@@ -107,6 +126,7 @@ describe('commands', { concurrency: true }, () => {
     assert.match(await members[0]!.failed, /`applyBatch` failed from index \d+ on: disk full/);
     await assert.rejects(reopen(0, sums()), /belongs to a DiskMachine/);
     assert.equal(await (await reopen(0, sumsOnDisk(machine.store))).ask(null), 11);
+    await assert.rejects(reopen(0, sumsOnDisk({ index: 0, sum: 11 })), /`open` returned index 0, although/);
   });
 });
 

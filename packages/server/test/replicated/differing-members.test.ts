@@ -75,9 +75,7 @@ describe('members with different machines', { concurrency: true }, () => {
       await members[0]!.submit('scale');
       for (const member of members.slice(0, 2))
         await until(async () =>
-          /voters that are down must decide/.test(
-            await member.ask(null, { stale: true }).then(String, String),
-          ),
+          /other voters must decide/.test(await member.ask(null, { stale: true }).then(String, String)),
         );
       await reopen(2, sums(2));
       assert.match(await members[1]!.failed, /differs/);

@@ -94,6 +94,7 @@ test('members with certificates of one authority reach each other by TLS, also o
     ),
   })) as [ReplicationOptions, ReplicationOptions];
   await refuses({ ...a, tls: { ...tls, cert: `${cert}-missing` } }, /member\.pem-missing cannot be read/);
+  await refuses({ ...a, tls: { ...tls, key: authority.certificate } }, /^`tls.key` is no path\. [^-]*$/);
   const { m0, m1 } = a.peers as { m0: string; m1: string };
   const first = await replicate(counter(), { ...a, peers: { m0 } });
   context.after(() => first.close());

@@ -19,16 +19,18 @@ export interface SavedRecord {
   readonly members?: SavedRows;
   readonly isPastJson?: boolean;
   readonly agreedVersion?: number;
+  readonly usesCodec?: boolean;
   readonly time?: number;
   readonly ids?: Map<string, PackedOutcome>;
   readonly comparison?: ComparisonRecord | undefined;
 }
 
 const ANNOUNCEMENT = 'machine-version:';
+const HAS_CODEC = 'command-codec';
 
 /** A member publishes its version in the place of client URLs, which earlier releases store and ignore. */
-export function announcementOf(version: number): string[] {
-  return [`${ANNOUNCEMENT}${version}`];
+export function announcementOf(version: number, hasCodec: boolean): string[] {
+  return [`${ANNOUNCEMENT}${version}`, ...(hasCodec ? [HAS_CODEC] : [])];
 }
 
 /** Undefined: the member has never started, or runs a release that knows only JSON. */
@@ -47,6 +49,8 @@ export class ClusterRecord {
   isPastJson = false;
   /** The machine's version that all members have reached. Only rises. */
   agreedVersion = 1;
+  /** The log has a command of a `commandCodec`. Only rises. */
+  usesCodec = false;
   /** The time of the last command. Only rises. */
   time = 0;
 
@@ -85,6 +89,12 @@ export class ClusterRecord {
     return failure;
   }
 
+  /** The members that the first command of a codec waits for. A member that drops its codec later holds nobody back. */
+  get withoutCodec(): MemberFacts[] {
+    if (this.usesCodec) return [];
+    return this.members.filter(({ clientUrls }) => clientUrls.length > 0 && !clientUrls.includes(HAS_CODEC));
+  }
+
   /** The result is no copy. */
   save(): Required<SavedRecord> {
     this.origins.store();
@@ -97,6 +107,7 @@ export class ClusterRecord {
       members: rowsOf(TABLE.members),
       isPastJson: this.isPastJson,
       agreedVersion: this.agreedVersion,
+      usesCodec: this.usesCodec,
       time: this.time,
       ids: this.ids.outcomes,
       comparison: this.comparison.record,
@@ -111,6 +122,7 @@ export class ClusterRecord {
     replacement.finish(() => undefined);
     this.origins.load();
     this.directory.load();
+    this.usesCodec = saved.usesCodec ?? false;
     this.isPastJson = saved.isPastJson ?? false;
     this.agreedVersion = saved.agreedVersion ?? 1;
     this.time = saved.time ?? 0;

@@ -149,3 +149,7 @@ function contradict(one: number, other: number = UNKNOWN): boolean {
 export function describeDifference({ index, what }: StateDifference): string {
   return what === 'result' ? `the result of the command at index ${index}` : `the state at index ${index}`;
 }
+
+export function describeDispute(index: number): string {
+  return `the members differ before index ${index}, and the other voters must decide who is right. Start those that are down, and reopen those that have failed`;
+}

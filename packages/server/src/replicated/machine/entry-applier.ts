@@ -116,6 +116,7 @@ export class EntryApplier {
   private planCommand(planned: Planned, body: LoggedCommand): (() => void) | undefined {
     const { record } = this;
     const { origin, id, index } = planned;
+    record.usesCodec ||= body.kind === 'codec';
     record.time = Math.max(record.time, body.time);
     this.isDigestOld = true;
     if (id !== undefined) record.ids.add(id, body.idsMax);
@@ -124,6 +125,11 @@ export class EntryApplier {
       this.recalled.delete(index);
       return undefined;
     }
+    if (body.kind === 'codec' && this.application.machine.commandCodec === undefined)
+      throw new InvalidError(
+        `The command at index ${index} needs a \`commandCodec\`, and this machine has none`,
+        'Give it the codec that wrote the log.',
+      );
     try {
       const command = this.commandOf(body);
       this.batch.push({
@@ -146,9 +152,7 @@ export class EntryApplier {
     let command: unknown;
     if (kind === 'value') command = decodeValue(bytes);
     else if (kind === 'json') command = JSON.parse(asBuffer(bytes).toString());
-    else if (machine.commandCodec !== undefined) command = machine.commandCodec.decode(new Uint8Array(bytes));
-    else
-      throw new InvalidError('This machine has no `commandCodec`', 'Give it the codec that wrote the log.');
+    else command = machine.commandCodec!.decode(new Uint8Array(bytes));
     const needed = machine.versionNeeded?.(command) ?? 1;
     if (needed <= this.record.agreedVersion) return command;
     throw new InvalidError(

@@ -6,6 +6,8 @@ export const TICKS_PER_ELECTION = 10;
 /** A command without a result fails after so many election timeouts, and is sent again after fewer. */
 export const TIMEOUT_ELECTIONS = 7;
 export const RETRY_ELECTIONS = 2;
+/** A machine that has finished nothing for so long is reported, and its member gives up the leadership. */
+export const STALLED_TICKS = 4 * TICKS_PER_ELECTION;
 
 /** The longest encoded command. All members have to receive it within an election timeout. */
 export const COMMAND_BYTES_MAX = 8 * MIB;

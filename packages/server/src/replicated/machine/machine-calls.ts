@@ -13,12 +13,12 @@ import {
   TimeoutError,
 } from '@synod/sdk/errors.ts';
 import { announcedVersion } from './cluster-record.ts';
-import { describeDifference } from './comparison.ts';
+import { describeDifference, describeDispute } from './comparison.ts';
 import { encodeBody, type LoggedCommand } from './entries.ts';
 import { COMMAND_BYTES_MAX, ID_LENGTH_MAX, TIMEOUT_ELECTIONS, WAITING_CALLS_MAX } from './limits.ts';
 import type { PeerTalk } from './peer-talk.ts';
 import type { CommandOutcome } from './remembered-ids.ts';
-import type { MachineImage, UserMachine } from './user-machine.ts';
+import { type MachineImage, STALLED, type UserMachine } from './user-machine.ts';
 import type { OnLoss } from './value-shapes.ts';
 import { copyValue, decodeValue, encodeValue } from './values.ts';
 
@@ -53,7 +53,8 @@ interface HeldAnswer {
   readonly release: (obstacle: string | undefined) => void;
 }
 
-const NO_MAJORITY = 'See that a majority of the members runs and reaches this member.';
+const NO_MAJORITY =
+  'Ask another member. If none answers, see in `status()` whether a majority runs and is connected.';
 const RETRY_WITH_ID =
   'Submit it again with the same `id`. Without an id, a second attempt may be applied too.';
 
@@ -86,8 +87,8 @@ export class MachineCalls {
     const { deviation, report } = state.record.comparison.record;
     if (state.whyUnusable !== undefined)
       return `this member needs another member's state, because ${state.whyUnusable}`;
-    if (talk.isDisputed)
-      return `the members differ before index ${report!.index}, and the voters that are down must decide who is right`;
+    if (talk.isDisputed) return describeDispute(report!.index);
+    if (state.isStalled) return STALLED;
     const difference = state.applier.difference ?? deviation;
     return difference && `this member contradicts the log in ${describeDifference(difference)}`;
   }
@@ -215,6 +216,7 @@ export class MachineCalls {
     const { id, versionNeeded, deadline } = submission;
     let { kind, bytes } = submission;
     if (!this.isOpen || versionNeeded > state.record.agreedVersion) return false;
+    if (kind === 'codec' && state.record.withoutCodec.length > 0) return false;
     if (state.record.jsonMembers.length > 0) {
       if (id !== undefined || kind === 'codec') return false;
       bytes = this.asJson(bytes);
@@ -223,7 +225,11 @@ export class MachineCalls {
     proposals.propose(
       encodeBody({ kind, time: talk.time, id, idsMax, bytes }),
       (failure, outcome) =>
-        failure === undefined ? this.answer(submission, outcome!) : submission.reject(errorOf(failure)),
+        failure === undefined
+          ? this.answer(submission, outcome!)
+          : submission.reject(
+              errorOf(failure, this.ended === undefined ? this.doubt : `the member ${this.ended}`),
+            ),
       deadline - this.ticks,
     );
     return true;
@@ -237,8 +243,8 @@ export class MachineCalls {
     return Buffer.from(json);
   }
 
-  private whyUnsent({ versionNeeded }: Submission): SynodError {
-    const { members, jsonMembers, agreedVersion } = this.parts.state.record;
+  private whyUnsent({ versionNeeded, kind }: Submission): SynodError {
+    const { members, jsonMembers, withoutCodec, agreedVersion } = this.parts.state.record;
     const refusal = (needs: string, lacking: readonly MemberFacts[]): SynodError =>
       new InvalidError(
         `The command needs ${needs} at all members, and it is missing at ${lacking.map(({ name }) => name).join(', ')}`,
@@ -249,6 +255,8 @@ export class MachineCalls {
       return refusal(`\`machineVersion\` ${versionNeeded}`, older);
     }
     if (this.isOpen && jsonMembers.length > 0) return refusal('this release of Synod', jsonMembers);
+    if (this.isOpen && kind === 'codec' && withoutCodec.length > 0)
+      return refusal('a `commandCodec`', withoutCodec);
     // Programs expect this code whenever no majority answers.
     return unknownOutcome(this.doubt ?? 'this member has not caught up with a majority');
   }
@@ -324,17 +332,19 @@ export class MachineCalls {
 function checkId(id: unknown): asserts id is string | undefined {
   if (id === undefined || (typeof id === 'string' && id.length > 0 && id.length <= ID_LENGTH_MAX)) return;
   throw new InvalidError(
-    typeof id === 'string' ? `\`id\` has ${id.length} characters` : `\`id\` is ${String(id)}`,
+    typeof id === 'string'
+      ? `\`id\` has ${id.length} characters`
+      : `\`id\` is the ${typeof id} ${String(id)}`,
     `Give a number, or a string of 1 to ${ID_LENGTH_MAX} characters.`,
   );
 }
 
-export function errorOf(failure: ProposalFailure): SynodError {
+export function errorOf(failure: ProposalFailure, why?: string): SynodError {
   if (failure === 'tooManyProposals')
     return new ExhaustedError('Too many commands wait for a result', {
       remedy: 'Nothing was sent. Submit fewer at once.',
     });
-  return unknownOutcome(failure === 'stopped' ? 'the member was closed' : 'no result came in time');
+  return unknownOutcome(why ?? (failure === 'stopped' ? 'the member was closed' : 'no result came in time'));
 }
 
 function unknownOutcome(why: string): SynodError {

@@ -9,7 +9,7 @@ import {
 } from '@synod/consensus';
 import { refined } from '@synod/coordination/control/cluster-clock.ts';
 import { type CheckStep, type ComparisonReport, tally } from './comparison.ts';
-import { TICKS_PER_ELECTION } from './limits.ts';
+import { STALLED_TICKS, TICKS_PER_ELECTION } from './limits.ts';
 import type { UserMachine } from './user-machine.ts';
 import { decodeValue, encodeValue } from './values.ts';
 
@@ -43,6 +43,7 @@ export class PeerTalk {
   private readonly reports = new Map<MemberId, ComparisonReport>();
   private sentReport: ComparisonReport | undefined;
   private disputedIndex = 0;
+  private disputedTicks = 0;
   /** The kinds of steps that this member has proposed, and not applied yet. */
   private readonly proposing = new Set<CheckStep['kind']>();
   private ticks = 0;
@@ -78,8 +79,12 @@ export class PeerTalk {
     if (this.ticks++ % TICKS_PER_ELECTION === 0 || !this.knowsTime) this.askClocks();
     if (this.ticks % REPORT_TICKS === 0) this.sentReport = undefined;
     this.sendReport();
+    // The deciding report is usually on its way.
+    this.disputedTicks = this.isDisputed ? this.disputedTicks + 1 : 0;
+    if (this.disputedTicks === TICKS_PER_ELECTION) this.parts.disputed(this.disputedIndex);
     if (status.role !== 'leader') return;
-    if (state.whyUnusable !== undefined) {
+    // All machines may be slow at once, so a stalled leader does not try at every tick.
+    if (state.whyUnusable !== undefined || (state.isStalled && this.ticks % STALLED_TICKS === 0)) {
       // Only members with a usable state report.
       const latest = Math.max(...[...this.reports.values()].map(({ index }) => index));
       const successor =
@@ -120,10 +125,7 @@ export class PeerTalk {
     if (word.kind === 'askClock') this.send(from, { kind: 'clock', wallClockMs: this.parts.wallClockMs() });
     else if (word.kind === 'clock') this.hearClock(from, word.wallClockMs);
     else if (word.kind === 'report') this.hearReport(from, word.report);
-    else if (word.kind === 'dispute' && word.index > this.disputedIndex) {
-      this.disputedIndex = word.index;
-      this.parts.disputed(word.index);
-    }
+    else if (word.kind === 'dispute') this.disputedIndex = Math.max(this.disputedIndex, word.index);
   }
 
   private hearClock(from: MemberId, wallClockMs: number): void {

@@ -46,11 +46,14 @@ export class StateFiles {
   }
 
   /** By index. Cuts off an append that a crash has interrupted. */
-  async readOutcomes(clock: Clock): Promise<Map<number, NotedOutcome>> {
+  async readOutcomes(clock: Clock): Promise<{ outcomes: Map<number, NotedOutcome>; committedIndex: number }> {
+    let committedIndex = 0;
     const outcomes = new Map<number, NotedOutcome>();
     try {
       for await (const content of new ImageFrameReader(this.read(OUTCOMES), clock)) {
-        for (const outcome of decodeValue(content) as NotedOutcome[]) outcomes.set(outcome[0], outcome);
+        const note = decodeValue(content) as NotedOutcome[] | number;
+        if (typeof note === 'number') committedIndex = note;
+        else for (const outcome of note) outcomes.set(outcome[0], outcome);
         this.outcomeFrames.frame(content);
       }
     } catch (error) {
@@ -59,7 +62,7 @@ export class StateFiles {
     const { offset } = this.outcomeFrames;
     if ((this.disk.size(OUTCOMES) ?? 0) > offset)
       await finished((done) => this.disk.truncate(OUTCOMES, offset, done));
-    return outcomes;
+    return { outcomes, committedIndex };
   }
 
   async appendOutcomes(outcomes: readonly NotedOutcome[]): Promise<void> {
@@ -68,6 +71,14 @@ export class StateFiles {
     const { offset } = outcomeFrames;
     await finished((done) =>
       disk.writeDurably(OUTCOMES, offset, [outcomeFrames.frame(encodeValue(outcomes))], done),
+    );
+  }
+
+  /** Shows a machine that forgets its index, and would apply commands twice. The note may be lost, so it needs no sync. */
+  noteCommit(index: number): Promise<void> {
+    const { offset } = this.outcomeFrames;
+    return finished((done) =>
+      this.disk.write(OUTCOMES, offset, [this.outcomeFrames.frame(encodeValue(index))], done),
     );
   }
 

@@ -30,7 +30,13 @@ import {
   type Pieces,
   piecesOfValue,
 } from './images.ts';
-import { ENTRY_OVERHEAD_BYTES, PIECE_BYTES, SMALL_STATE_BYTES, UNSAVED_LOG_BYTES_MAX } from './limits.ts';
+import {
+  ENTRY_OVERHEAD_BYTES,
+  PIECE_BYTES,
+  SMALL_STATE_BYTES,
+  STALLED_TICKS,
+  UNSAVED_LOG_BYTES_MAX,
+} from './limits.ts';
 import { StateFiles } from './state-files.ts';
 import type { Awaitable } from './state-machines.ts';
 import type { OnLoss } from './value-shapes.ts';
@@ -57,6 +63,9 @@ export interface MachineImage {
   end(): Promise<void>;
 }
 
+export const STALLED =
+  "a function of this member's machine, or its disk, has been busy for several election timeouts";
+
 export class UserMachine implements AsyncStateMachine {
   appliedIndex: LogIndex = NO_INDEX;
   /** The index of the state file. A machine on disk is never behind it (RM6). */
@@ -74,6 +83,7 @@ export class UserMachine implements AsyncStateMachine {
     nowMs: () => this.parts.clock.nowMs(),
     defer: (job) => {
       this.pauseSteps++;
+      this.busyTicks = 0;
       this.parts.clock.defer(job);
     },
   };
@@ -82,6 +92,9 @@ export class UserMachine implements AsyncStateMachine {
   private readonly reads = new Set<Promise<unknown>>();
   /** The last write of the state file. Commands are applied meanwhile. */
   private writing: Promise<void> = Promise.resolve();
+  private unfinishedJobs = 0;
+  /** Ticks since a job last made progress. */
+  private busyTicks = 0;
   private savedBytes = 0;
   private unsavedLogBytes = 0;
   /** A job has failed halfway, so the state belongs to no index. Nothing may read or commit it. */
@@ -105,13 +118,23 @@ export class UserMachine implements AsyncStateMachine {
     return this.whyUnusable === undefined && this.appliedIndex >= this.applier.machineIndex;
   }
 
+  get isStalled(): boolean {
+    return this.busyTicks >= STALLED_TICKS;
+  }
+
+  /** @returns whether a stall begins */
+  tick(): boolean {
+    return this.unfinishedJobs > 0 && ++this.busyTicks === STALLED_TICKS;
+  }
+
   open(): Promise<void> {
     return this.change(async () => {
       const { files, applier, application, parts } = this;
       applier.machineIndex = await application.open(parts.machineDirectory);
-      const problem = await this.loadFile();
+      const { outcomes, committedIndex } = await files.readOutcomes(parts.clock);
+      const problem = await this.loadFile(committedIndex);
       const why = files.whyUnusable ?? problem;
-      if (why === undefined) applier.recalled = await files.readOutcomes(parts.clock);
+      if (why === undefined) applier.recalled = outcomes;
       else this.giveUp(why);
     });
   }
@@ -219,7 +242,7 @@ export class UserMachine implements AsyncStateMachine {
   }
 
   /** @returns what is wrong with the state, if another member's state would help */
-  private async loadFile(): Promise<string | undefined> {
+  private async loadFile(notedIndex: number): Promise<string | undefined> {
     const { files, application, parts } = this;
     const { machineIndex } = this.applier;
     const path = files.statePath;
@@ -244,8 +267,9 @@ export class UserMachine implements AsyncStateMachine {
       if (error instanceof MalformedBytes) return `${path} is damaged: ${error.message}`;
       throw error;
     }
-    if (application.onDisk === undefined || machineIndex >= this.appliedIndex) return undefined;
-    return `the machine's \`open\` returned index ${machineIndex}, although \`commit\` was given ${this.appliedIndex}`;
+    const committedIndex = Math.max(this.appliedIndex, notedIndex);
+    if (application.onDisk === undefined || machineIndex >= committedIndex) return undefined;
+    return `the machine's \`open\` returned index ${machineIndex}, although \`commit\` was given ${committedIndex}`;
   }
 
   private async openImage(pieces: Pieces): Promise<OpenedImage> {
@@ -280,9 +304,11 @@ export class UserMachine implements AsyncStateMachine {
     const { applier, application } = this;
     if (application.onDisk === undefined || this.appliedIndex <= applier.machineIndex) return;
     await this.writing;
-    if (applier.uncommitted.length > 0) await this.files.appendOutcomes(applier.uncommitted.splice(0));
+    const outcomes = applier.uncommitted.splice(0);
+    if (outcomes.length > 0) await this.files.appendOutcomes(outcomes);
     await application.commit(this.appliedIndex);
     applier.machineIndex = this.appliedIndex;
+    if (outcomes.length > 0) await this.files.noteCommit(this.appliedIndex);
   }
 
   /** Resolves when the state may change again. The file is durable when `writing` resolves. */
@@ -322,6 +348,7 @@ export class UserMachine implements AsyncStateMachine {
   private *untilClosing(pieces: Iterable<Uint8Array>): Generator<Uint8Array> {
     for (const piece of pieces) {
       if (this.isClosing) throw new ClosedError('The member was closed', 'Open it again.');
+      this.busyTicks = 0;
       yield piece;
     }
   }
@@ -329,7 +356,12 @@ export class UserMachine implements AsyncStateMachine {
   private alone<Value>(job: () => Promise<Value>): Promise<Value> {
     const before = this.reads.size === 0 ? this.lastJob : Promise.all([this.lastJob, ...this.reads]);
     const result = before.then(() => (this.failure === undefined ? job() : Promise.reject(this.failure)));
-    this.lastJob = result.catch(() => undefined);
+    const finish = (): void => {
+      this.unfinishedJobs--;
+      this.busyTicks = 0;
+    };
+    this.unfinishedJobs++;
+    this.lastJob = result.then(finish, finish);
     return result;
   }
 
