@@ -30,5 +30,5 @@ test('says what is missing in a file', () => {
     cipher: 'aes-256-cbc',
     passphrase: 'x',
   });
-  assert.match(pemProblem(Buffer.from(encrypted), 'key')!, /^is encrypted, .* write it without one/);
+  assert.match(pemProblem(Buffer.from(encrypted), 'key')!, /^is encrypted, .* write a copy without one .*-out OTHER_FILE/);
 });
