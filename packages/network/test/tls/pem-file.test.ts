@@ -30,5 +30,8 @@ test('says what is missing in a file', () => {
     cipher: 'aes-256-cbc',
     passphrase: 'x',
   });
-  assert.match(pemProblem(Buffer.from(encrypted), 'key')!, /^is encrypted, .* write a copy without one .*-out OTHER_FILE/);
+  assert.match(
+    pemProblem(Buffer.from(encrypted), 'key')!,
+    /^is encrypted, .* write a copy without one .*-out OTHER_FILE/,
+  );
 });
