@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
 import { replicate } from '../../src/replicated/replicate.ts';
 import { PROTOCOLS } from '../member/protocols.ts';
 import { counter, optionsOf } from './counter.ts';
@@ -35,23 +36,32 @@ for (const protocol of PROTOCOLS) {
     context.after(() => Promise.all(members.map((member) => member.close())));
     await members[2]!.submit({ add: 1 });
     await members[2]!.close();
+    const stateFile = (at: number) => join(options[at]!.dataDirectory, 'state.bin');
+    const firstStates = [0, 1].map((at) => readFileSync(stateFile(at)));
     for (let left = 16_000; left > 0; left -= 2_000)
       await Promise.all(Array.from({ length: 2_000 }, (_, i) => members[i % 2]!.submit({ add: 1 })));
+    // The leader keeps its log until the closed member has been silent for an election timeout.
+    let count = 16_001;
+    await until('both members have saved their states, and so trim their logs', async () => {
+      const haveSaved = firstStates.every((first, at) => !first.equals(readFileSync(stateFile(at))));
+      assert.equal(await members[0]!.submit({ add: 1 }), ++count);
+      return haveSaved;
+    });
     const late = counter();
     const load = context.mock.method(late, 'load');
     members[2] = await replicate(late, options[2]!);
-    assert.equal(await members[2].ask('value'), 16_001);
+    assert.equal(await members[2].ask('value'), count);
     assert.equal(load.mock.callCount(), 2, 'its own state was loaded, then the transferred one');
     // Restart all members from their saved states.
     for (const member of members) await member.close();
     for (const [at, one] of options.entries()) members[at] = await replicate(counter(), one);
-    assert.equal(await members[1]!.ask('changes'), 16_001);
+    assert.equal(await members[1]!.ask('changes'), count);
     // A member whose state file is damaged gets the state from the others.
     await members[0]!.close();
-    const file = join(options[0]!.dataDirectory, 'state.bin');
+    const file = stateFile(0);
     writeFileSync(file, readFileSync(file, 'latin1').replace('changes', 'charges'), 'latin1');
     members[0] = await replicate(counter(), options[0]!);
-    assert.equal(await members[0].ask('changes'), 16_001);
+    assert.equal(await members[0].ask('changes'), count);
   });
 }
 
