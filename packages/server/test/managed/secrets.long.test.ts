@@ -199,7 +199,7 @@ test(
     m3.spawn('join');
     await until(() => MemberHome.open(m1.directory)!.record.setup.rotation?.stage === 'done');
     const said = await m1.synod(`secrets rotate --now --file=${file}`, laptop);
-    assert.match(said, /is at m1, m2, o1\..*absent member m3.*absent observer o2/s);
+    assert.match(said, /is at m1, m2(, o1)?\..*absent member m3/s);
     assert.equal(existsSync(`${file}.pending`), false);
     assert.deepEqual(
       [m1, m2, o1, m3].map((one) => keyOf(one).trim().split('\n').length),
@@ -208,6 +208,17 @@ test(
     assert.match((await m1.attempt('health')).stdout, /2 of 3: m1 m2/);
 
     const root = variablesIn(file);
+    // A new leader does not know yet which observers run.
+    await m2.kill();
+    await m1.kill();
+    await Promise.all([m1.start('init'), m2.start('join')]);
+    await until(async () => {
+      const status = await persistently(() => m1.synod('secrets status', root));
+      assert.doesNotMatch(status, /is at .*o2/);
+      assert.match(status, /absent observer o2|not heard from the observers? (o1 and )?o2/);
+      return /is at m1, m2, o1\..*absent member m3.*absent observer o2/s.test(status);
+    });
+
     await m3.kill();
     await m3.start('join', await m1.synod('token create', root));
     await o2.start('join', await m1.synod('token create --role observer', root));

@@ -157,7 +157,7 @@ async function retireAuthority(call: ClusterCall): Promise<{ version: number }> 
     );
   // An observer that has kept up since the rotation has signed new certificates. A report from before it shows nothing.
   const rotatedMs = expiryOf(clients.trusted[0]!).getTime() - AUTHORITY_LIFETIME_MS;
-  const waitMs = OBSERVER_REPORT_MS - Math.max(0, Date.now() - rotatedMs);
+  const waitMs = OBSERVER_REPORT_MS * call.host.service.distanceFactor - Math.max(0, Date.now() - rotatedMs);
   if (call.host.observers.roster.size > 0 && waitMs > 0) await delay(waitMs);
   const behind = (await listObservers(call.host)).filter(
     ({ state }) => state !== 'current' && state !== 'troubled',

@@ -16,7 +16,7 @@ export const CERTIFICATE_LIFETIME_MS_MIN = 10_000;
 /** A certificate is valid from this long before it was made, so that a member with a wrong clock still has links. */
 export const BACKDATING_MS_MAX = 30 * DAY_MS;
 
-/** An observer that has stopped may count as present for this long. */
+/** An observer that has stopped may count as present for this long, times the cluster's `distanceFactor`. */
 export const OBSERVER_REPORT_MS = 12_000;
 
 export const TOKEN_TTL_MS = DAY_MS;

@@ -59,7 +59,7 @@ export class RotationSteps {
         MEMBER_CALLER,
       );
     if (stage === 'members') {
-      if (host.observers.roster.size > 0 && waitedMs < OBSERVER_REPORT_MS) return;
+      if (host.observers.roster.size > 0 && waitedMs < OBSERVER_REPORT_MS * service.distanceFactor) return;
       const { members } = setup;
       await enter('superusers', {
         members: { ...members, trusted: members.trusted.slice(0, 1), bridges: [] },

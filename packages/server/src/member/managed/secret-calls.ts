@@ -19,6 +19,7 @@ import {
   passphraseId,
   sealSecret,
 } from '../../services/access-keys/secret-seal.ts';
+import { observersText } from '../../services/health/observer-findings.ts';
 import { listObservers } from '../../services/health/observer-list.ts';
 import { pinOf } from '../../services/joining/join-token.ts';
 import { shellWord } from '../../terminal/process/help-layout.ts';
@@ -139,9 +140,13 @@ async function list(
     pins.includes(standing?.pin ?? '') ? 'present' : 'absent',
   );
   const observers = Object.groupBy(await listObservers(host), ({ state }) =>
-    state === 'absent' ? 'absent' : 'present',
+    state === 'absent' || state === 'unknown' ? state : 'present',
   );
   const { secrets, troubles } = await askParts(parts, members.present ?? [], { keyId: rotation.keyId });
+  if (observers.unknown !== undefined)
+    troubles.push(
+      `the leader has not heard from the ${observersText(observers.unknown)} yet. Run \`synod secrets status\` again`,
+    );
   const shutOut = (kind: string, name: string, id: string): OldSecret => ({
     owner: `absent ${kind} ${name || id}`,
     state: 'revoked',
