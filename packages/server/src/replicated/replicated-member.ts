@@ -13,7 +13,7 @@ import { replicaObserver } from '../member/events.ts';
 import type { MemberIdentity } from '../member/identity-file.ts';
 import { type LeaderJob, LeaderJobs } from './leader-jobs.ts';
 import { announcedVersion } from './machine/cluster-record.ts';
-import { TICKS_PER_ELECTION } from './machine/limits.ts';
+import { TICK_SPREAD, TICKS_PER_ELECTION } from './machine/limits.ts';
 import type { MachineImage } from './machine/user-machine.ts';
 import { type WrittenBackup, writeBackup } from './machine-backups.ts';
 import type { MachineHome } from './machine-home.ts';
@@ -129,10 +129,11 @@ export class ReplicatedMember<Command, Result, Query, Answer>
       this.jobs.tick();
       this.review();
     };
+    const pace = 1 + TICK_SPREAD * (Math.random() - 0.5);
     // After a stall, messages that have arrived are handled before the tick (pitfall 37).
     this.timer = setInterval(
       () => CLOCK.defer(tick),
-      this.home.config.electionTimeoutMs / TICKS_PER_ELECTION,
+      (pace * this.home.config.electionTimeoutMs) / TICKS_PER_ELECTION,
     );
     // A survivor's saved state may still list the lost members. It needs nobody to replay their removal.
     if (

@@ -3,6 +3,8 @@
 const MIB = 1024 * 1024;
 
 export const TICKS_PER_ELECTION = 10;
+/** The ticks of members differ in length by up to this share. Two Raft voters that tick in step split every tenth vote. */
+export const TICK_SPREAD = 0.1;
 /** A command without a result fails after so many election timeouts, and is sent again after fewer. */
 export const TIMEOUT_ELECTIONS = 7;
 export const RETRY_ELECTIONS = 2;
