@@ -9,7 +9,8 @@ import { glanceLines } from '../../src/cli/top/glance-lines.ts';
 import { openObserver } from '../../src/embedded/open-member.ts';
 import { lackOfParents, observerFindings } from '../../src/services/health/observer-findings.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
-import { PATIENT, TestCluster, type TestMember } from '../member/test-cluster.ts';
+import { TestCluster, type TestMember } from '../member/test-cluster.ts';
+import { parentAndLeaf } from '../member/test-observers.ts';
 import { MANY_OBSERVERS, roster } from './many-observers.ts';
 
 function says({ running }: TestMember, line: string, code: number, text: RegExp): Promise<void> {
@@ -60,9 +61,7 @@ describe('observers', { concurrency: true }, () => {
 
   test('one on the second level answers for the cluster, until it is cut off', async (t) => {
     const cluster = await TestCluster.started(t, { size: 1 });
-    const parent = await cluster.observer('parent', { zone: 'far' });
-    const leaf = await cluster.observer('leaf', { zone: 'far', listenPeerUrls: [] });
-    for (const one of [parent, leaf]) await (await cluster.start(one, PATIENT)).ready;
+    const { parent, leaf } = await parentAndLeaf(cluster);
     await says(leaf, 'observer list', 0, /^leaf +current +far +parent +2 /m);
     await says(leaf, 'health', 0, /^Healthy[\s\S]*^below m1 +2 +2 +1 \+ 1/m);
     await says(leaf, 'health --without parent', 0, /^Yes.*without parent/);

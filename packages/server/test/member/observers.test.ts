@@ -15,28 +15,9 @@ import { run } from '../cli/synod-process.ts';
 import { AuthClient, bytes, callAsRoot, enableUsers, tokenOf } from './auth-client.ts';
 import { tamperWith } from './tampered-store.ts';
 import { PATIENT, TestCluster, TestMember } from './test-cluster.ts';
+import { gauge, observing, parentAndLeaf, started } from './test-observers.ts';
 
 const MIB = 2 ** 20;
-
-async function started(cluster: TestCluster, member: TestMember): Promise<TestMember> {
-  const { ready, failed } = await cluster.start(member, PATIENT);
-  assert.equal(await Promise.race([ready, failed]), undefined);
-  return member;
-}
-
-async function observing(cluster: TestCluster, ...place: Parameters<TestCluster['observer']>) {
-  return await started(cluster, await cluster.observer(...place));
-}
-
-async function gauge({ running }: TestMember, name: string): Promise<number> {
-  const page = await (await fetch(`http://127.0.0.1:${running!.clientPorts[0]}/metrics`)).text();
-  return Number(
-    page
-      .split('\n')
-      .find((line) => line.startsWith(`${name} `))!
-      .split(' ')[1],
-  );
-}
 
 function idOf({ config }: TestMember): string {
   return readIdentityFile(config.dataDirectory)!.memberId;
@@ -81,15 +62,7 @@ describe('observers', { concurrency: 4 }, () => {
     test(`${protocol}: one on the second level serves, outlives its parent, and says when it is cut off`, async (t) => {
       const cluster = await TestCluster.started(t, { protocol });
       const member = cluster.members[0]!;
-      const parent = await observing(cluster, 'parent', { zone: 'far' });
-      const leaf = await observing(cluster, 'leaf', { zone: 'far', listenPeerUrls: [] });
-      // On a slow machine the first search settles for a member, and the next one may be minutes away. A start searches at once.
-      await until(async () => {
-        if ((await gauge(leaf, 'synod_observer_level')) === 2) return true;
-        await cluster.stop(leaf);
-        await started(cluster, leaf);
-        return false;
-      });
+      const { parent, leaf } = await parentAndLeaf(cluster);
       const heard: Record<string, unknown>[] = [];
       leaf.client
         .stream('Watch', 'Watch', (message) => heard.push(message))
