@@ -51,6 +51,8 @@ export interface ArchiveEvents {
   failed(error: Error): void;
   /** Asks a member for its `durablePosition`. Never rejects. */
   positionAt?(member: MemberId): Promise<ArchivePosition | undefined>;
+  /** The WAL from here on is kept for a backup. Infinite: none. */
+  heldFromLsn?(content: ArchiveContent): number;
 }
 
 const MANIFEST = 'manifest.json';
@@ -130,7 +132,7 @@ export class WalArchive implements StateMachine {
   async adoptBase(baseName: string, base: BaseCopy, spareWalBytes?: number): Promise<void> {
     // A snapshot has arrived since the copy began.
     if (base.startLsn < this.content.firstLsn) return;
-    this.content = trimmed({ ...this.content, base, baseName }, spareWalBytes);
+    this.content = trimmed({ ...this.content, base, baseName }, this.events, spareWalBytes);
     await this.save().catch((error) => this.fail(error));
   }
 
@@ -199,7 +201,7 @@ export class WalArchive implements StateMachine {
 
   private save(): Promise<void> {
     this.saving = this.saving.then(async () => {
-      this.content = trimmed(this.content);
+      this.content = trimmed(this.content, this.events);
       const { appliedIndex: index, content, files } = this;
       await files.sync();
       await replaceFile(
@@ -235,11 +237,12 @@ export class WalArchive implements StateMachine {
  * Drops the WAL that neither the base copy nor a slot needs. By default as much as the base copy's size is spared, so a
  * member gets the whole archive only if it has missed more than that.
  */
-function trimmed(content: ArchiveContent, spareWalBytes?: number): ArchiveContent {
+function trimmed(content: ArchiveContent, events: ArchiveEvents, spareWalBytes?: number): ArchiveContent {
   const { state, base, firstLsn } = content;
   if (base === undefined) return content;
   const sparedLsn = state.endLsn - (spareWalBytes ?? Math.max(KEPT_WAL_BYTES, base.bytes));
-  const neededLsn = Math.min(base.startLsn, sparedLsn, neededBySlots(state, 'lsn'));
+  const heldLsn = events.heldFromLsn?.(content) ?? state.endLsn;
+  const neededLsn = Math.min(base.startLsn, sparedLsn, heldLsn, neededBySlots(state, 'lsn'));
   return { ...content, firstLsn: segmentStart(Math.max(firstLsn, neededLsn)) };
 }
 
