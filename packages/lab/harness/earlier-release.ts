@@ -19,6 +19,7 @@ export const EARLIER_RELEASES = {
   6: 'e7df372e',
   7: '8e5453db',
   8: 'c667c1f9',
+  9: '87488c5b',
 } as const;
 
 /**

@@ -146,6 +146,8 @@ export const groupsModule: StateModule<GroupCommand, GroupKnown, GroupRecords> =
   tables: [{ number: GROUPS_TABLE, inNewCluster: 'dropped' }],
   tags: Object.values(TAG),
   since: 3,
+  // The logs of groups have new entries and snapshots from this version on.
+  revisedIn: 10,
   write(writer, command) {
     writer.u8(TAG[command.kind]);
     TEXT.write(writer, command.name);
