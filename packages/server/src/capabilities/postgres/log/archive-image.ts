@@ -22,6 +22,7 @@ import {
   neededBySlots,
   readJson,
   readPadded,
+  stagedBaseName,
   stateAfter,
   type WalLogState,
   writePadded,
@@ -48,6 +49,8 @@ export interface ArchivePosition {
 type ImageRecord =
   | ({ readonly kind: 'since' } & ArchivePosition)
   | { readonly kind: 'base'; readonly offset: number }
+  /** A piece of the base copy of an undecided upgrade. Only in snapshots. */
+  | { readonly kind: 'staged'; readonly reign: number; readonly offset: number }
   | ({ readonly kind: 'wal' } & WalPlace)
   | {
       readonly kind: 'state';
@@ -83,6 +86,7 @@ export function* wholeImage(
     segmentStart(Math.min(base?.startLsn ?? 0, neededBySlots(state, 'lsn'))),
   );
   if (base !== undefined) yield* walRecords(files, state, firstLsn);
+  yield* stagedRecords(files, state);
   yield encodeRecord({ kind: 'state', state, base, firstLsn });
 }
 
@@ -96,6 +100,7 @@ export function partialImage(
   if (lsn === undefined || since.systemId !== content.state.database?.systemId) return undefined;
   return (function* () {
     yield encodeRecord({ kind: 'since', ...since });
+    yield* stagedRecords(files, content.state);
     yield* continuedImage(files, content.state, lsn, false);
   })();
 }
@@ -145,6 +150,8 @@ export function* imageOfEntries(from: WalLogState, entries: readonly Entry[]): G
     const entry = decodeEntry(payload);
     const after = stateAfter(state, entry);
     if (after === undefined) continue;
+    // What follows does not continue this base copy.
+    if (after.phase === 'upgraded') break;
     state = after;
     if (entry.command.kind !== 'wal' && entry.command.kind !== 'timeline') continue;
     const database = databaseOf(state);
@@ -156,6 +163,14 @@ export function* imageOfEntries(from: WalLogState, entries: readonly Entry[]): G
     yield encodeRecord({ kind: 'wal', ...place }, entry.bytes);
   }
   if (state !== from) yield encodeRecord({ kind: 'state', state });
+}
+
+function* stagedRecords(files: ArchiveFiles, { phase, reign, seedBytes }: WalLogState): Generator<Buffer> {
+  for (let offset = 0; phase === 'upgrading' && offset < seedBytes; offset += PIECE_BYTES)
+    yield encodeRecord(
+      { kind: 'staged', reign, offset },
+      files.read(stagedBaseName({ reign }), offset, Math.min(PIECE_BYTES, seedBytes - offset)),
+    );
 }
 
 function* walRecords(files: ArchiveFiles, state: WalLogState, fromLsn: number): Generator<Buffer> {
@@ -230,6 +245,7 @@ export class ArchiveImageReader {
     this.endsInState = record.kind === 'state' || record.kind === 'end';
     if (record.kind === 'since' && hasReached(this.own, record)) this.isPartial = true;
     else if (record.kind === 'base') this.files.write(baseName, record.offset, bytes);
+    else if (record.kind === 'staged') this.files.write(stagedBaseName(record), record.offset, bytes);
     else if (record.kind === 'wal') this.files.writeWal(record, bytes);
     else if (record.kind === 'state') {
       const base = record.base ?? content?.base;
@@ -243,6 +259,7 @@ export class ArchiveImageReader {
 
 /** The numbers of a record that become names of files. */
 function partsOfNames(record: ImageRecord): number[] {
+  if (record.kind === 'staged') return [record.reign];
   if (record.kind === 'wal') return [record.founding, record.timeline, record.lsn];
   const database = record.kind === 'state' ? record.state.database : undefined;
   return database === undefined ? [] : [database.founding, ...database.timelines.map(({ id }) => id)];

@@ -38,6 +38,7 @@ import {
   EMPTY_STATE,
   lastTimeline,
   neededBySlots,
+  stagedBaseName,
   stateAfter,
   type WalEntry,
   type WalLogState,
@@ -115,9 +116,16 @@ export class WalArchive implements StateMachine {
     let content = { ...this.content, state };
     if (command.kind === 'takeover' && state.database === undefined)
       content = { state, baseName: newBaseName(), firstLsn: 0 };
-    else if (command.kind === 'seed') this.files.write(content.baseName, command.offset, bytes);
-    else if (command.kind === 'found') content = { ...content, base: command.base, firstLsn: command.lsn };
-    else if (command.kind === 'wal' || command.kind === 'timeline') {
+    else if (command.kind === 'seed') {
+      const name = state.phase === 'upgrading' ? stagedBaseName(state) : content.baseName;
+      this.files.write(name, command.offset, bytes);
+    } else if (command.kind === 'found') content = { ...content, base: command.base, firstLsn: command.lsn };
+    else if (command.kind === 'upgrade') {
+      content = { state, base: command.base, baseName: stagedBaseName(state), firstLsn: command.lsn };
+      // It runs after this turn. It frees the old database's space, and a backup without a quorum needs it.
+      this.save().catch((error) => this.fail(error));
+    }
+    if (command.kind === 'wal' || command.kind === 'timeline' || command.kind === 'upgrade') {
       const { founding, timelines } = databaseOf(state);
       this.files.writeWal({ founding, timeline: lastTimeline({ timelines }).id, lsn: command.lsn }, bytes);
     }
@@ -248,6 +256,7 @@ function trimmed(content: ArchiveContent, events: ArchiveEvents, spareWalBytes?:
 
 function needs({ baseName, state, firstLsn }: ArchiveContent, name: string): boolean {
   const place = placeOfWalFile(name);
-  if (place === undefined) return name === baseName;
+  if (place === undefined)
+    return name === baseName || (state.phase === 'upgrading' && name === stagedBaseName(state));
   return place.founding === state.database?.founding && place.lsn >= firstLsn;
 }

@@ -9,6 +9,10 @@ export function assertStep(before: WalLogState, state: WalLogState): void {
   assert(!isSameReign || state.primary === before.primary, 'the primary changes only by a takeover');
   assert(state.phase === 'claimed' || state.database !== undefined, 'a primary that writes has a database');
   if (before.database === undefined || state.database === undefined) return;
+  if (state.phase === 'upgraded') {
+    assert(state.database.founding > before.database.founding, 'an upgraded database has files of its own');
+    return;
+  }
   assert(state.database.systemId === before.database.systemId, 'a database keeps its identity');
   const newTimelines = state.database.timelines.length - before.database.timelines.length;
   assert(newTimelines === 0 || newTimelines === 1, 'timelines are added one at a time, and never removed');

@@ -10,10 +10,10 @@ export interface WalLogState {
   readonly reign: number;
   /** The member that made the last takeover. */
   readonly primary?: MemberId;
-  readonly phase: 'claimed' | 'founding' | 'serving' | 'draining';
+  readonly phase: 'claimed' | 'founding' | 'serving' | 'draining' | 'upgrading' | 'upgraded';
   /** While draining: the member that should take over. */
   readonly successor?: MemberId | undefined;
-  /** Bytes of the first base copy that have arrived in this reign. */
+  /** Bytes of a new or upgraded database's first base copy that have arrived in this reign. */
   readonly seedBytes: number;
   readonly database?: DatabaseFacts | undefined;
   /** The log has all WAL below this position. It falls only when a timeline drops an unfinished record. */
@@ -87,7 +87,16 @@ export type WalCommand =
   | { readonly kind: 'wal'; readonly lsn: number }
   /** From cluster version 4 on. */
   | { readonly kind: 'slots'; readonly slots: SlotRecord }
-  | { readonly kind: 'drain'; readonly successor: MemberId | undefined };
+  | { readonly kind: 'drain'; readonly successor: MemberId | undefined }
+  /** From cluster version 10 on. The primary has stopped for an upgrade, and its files end at this position. */
+  | { readonly kind: 'freeze'; readonly lsn: number }
+  /** From cluster version 10 on. Replaces the database. With all WAL that the seeded copy needs, from `lsn`. */
+  | {
+      readonly kind: 'upgrade';
+      readonly database: DatabaseFacts;
+      readonly base: BaseCopy;
+      readonly lsn: number;
+    };
 
 export interface WalEntry {
   readonly reign: number;
@@ -126,6 +135,7 @@ export function stateAfter(state: WalLogState, entry: WalEntry): WalLogState | u
 function applied(state: WalLogState, { reign, command, bytes }: WalEntry): WalLogState | undefined {
   if (reign !== state.reign + (command.kind === 'takeover' ? 1 : 0)) return undefined;
   const { database, phase, endLsn, seedBytes, slots } = state;
+  const isWriting = phase === 'founding' || phase === 'serving' || phase === 'draining';
   switch (command.kind) {
     case 'takeover':
       return {
@@ -137,7 +147,7 @@ function applied(state: WalLogState, { reign, command, bytes }: WalEntry): WalLo
         ...(slots && { slots }),
       };
     case 'seed':
-      if (database !== undefined || command.offset !== seedBytes) return undefined;
+      if ((database !== undefined && phase !== 'upgrading') || command.offset !== seedBytes) return undefined;
       return { ...state, seedBytes: seedBytes + bytes.length };
     case 'found':
       if (database !== undefined || command.base.bytes !== seedBytes) return undefined;
@@ -158,16 +168,37 @@ function applied(state: WalLogState, { reign, command, bytes }: WalEntry): WalLo
       };
     }
     case 'wal':
-      if (phase === 'claimed' || command.lsn !== endLsn) return undefined;
+      if (!isWriting || command.lsn !== endLsn) return undefined;
       return { ...state, endLsn: endLsn + bytes.length };
     case 'slots':
-      if (phase === 'claimed' || command.slots.number !== (slots?.number ?? 0) + 1) return undefined;
+      if (!isWriting || command.slots.number !== (slots?.number ?? 0) + 1) return undefined;
       return { ...state, slots: command.slots };
     case 'drain':
       return phase === 'serving' ? { ...state, phase: 'draining', successor: command.successor } : undefined;
+    case 'freeze':
+      if (phase !== 'draining' || command.lsn !== endLsn || slots?.list.length) return undefined;
+      return { ...state, phase: 'upgrading' };
+    case 'upgrade':
+      return upgraded(state, command, command.lsn + bytes.length);
     default:
       return unreachable(command);
   }
+}
+
+/** PG15. The new WAL lies above the old, so an archive takes every base copy of the old database for outdated. */
+function upgraded(
+  state: WalLogState,
+  { database, base, lsn }: Extract<WalCommand, { kind: 'upgrade' }>,
+  endLsn: number,
+): WalLogState | undefined {
+  const isComplete = base.bytes === state.seedBytes && endLsn >= database.foundedLsn;
+  if (state.phase !== 'upgrading' || !isComplete || lsn <= state.endLsn) return undefined;
+  return { ...state, phase: 'upgraded', database, endLsn };
+}
+
+/** The file of an archive that has the `seedBytes` of an undecided upgrade. A reign makes one attempt at most. */
+export function stagedBaseName({ reign }: Pick<WalLogState, 'reign'>): string {
+  return `upgrade-${reign}.base`;
 }
 
 const ENTRY_VERSION = 1;

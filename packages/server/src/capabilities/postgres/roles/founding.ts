@@ -5,7 +5,7 @@ import { createReadStream, existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { replaceFile } from '@synod/network/files/durable-files.ts';
-import type { DatabaseFacts } from '../log/log-state.ts';
+import type { BaseCopy, DatabaseFacts } from '../log/log-state.ts';
 import { lastTimeline } from '../log/log-state.ts';
 import { segmentStart } from '../log/positions.ts';
 import type { Reign } from '../replication/reign.ts';
@@ -74,7 +74,8 @@ export async function finishFounding(
   log.info(`the first password of the role postgres is in ${path}`);
 }
 
-async function initialize(directory: ServerDirectory): Promise<void> {
+/** Makes an empty database. Resolves to the variables that give PostgreSQL's user a name, if it has none. */
+export async function initialize(directory: ServerDirectory): Promise<NodeJS.ProcessEnv> {
   await directory.emptyData();
   // The order of text must not depend on a member's C library, or its indexes would be wrong at the others.
   const locale =
@@ -91,14 +92,20 @@ async function initialize(directory: ServerDirectory): Promise<void> {
     '--data-checksums',
     '--no-sync',
   ];
-  await directory.run('initdb', args).catch((error: Error) => {
-    if (!error.message.includes('could not look up effective user ID')) throw error;
-    return initializeWithoutName(directory, args);
-  });
+  return directory.run('initdb', args).then(
+    () => ({}),
+    (error: Error) => {
+      if (!error.message.includes('could not look up effective user ID')) throw error;
+      return initializeWithoutName(directory, args);
+    },
+  );
 }
 
-/** Only `initdb` needs its user to have a name. A container may have none, so nss_wrapper makes one up. */
-async function initializeWithoutName(directory: ServerDirectory, args: readonly string[]): Promise<void> {
+/** `initdb` and `pg_upgrade` need their user to have a name. A container may have none, so nss_wrapper makes one up. */
+async function initializeWithoutName(
+  directory: ServerDirectory,
+  args: readonly string[],
+): Promise<NodeJS.ProcessEnv> {
   const [uid, gid] = [process.getuid?.(), process.getgid?.()];
   directory.writeFile('passwd', `postgres:x:${uid}:${gid}::/:/bin/false\n`);
   const variables = {
@@ -112,6 +119,7 @@ async function initializeWithoutName(directory: ServerDirectory, args: readonly 
       `a new database needs a user with a name, and user ${uid} has none. Add it to /etc/passwd, or install the package libnss-wrapper`,
     );
   });
+  return variables;
 }
 
 function createRoleAndDatabase(server: ServerProcess, password: string): Promise<void> {
@@ -130,12 +138,12 @@ function createRoleAndDatabase(server: ServerProcess, password: string): Promise
   );
 }
 
-async function copyIntoLog(
-  parts: RoleParts,
+/** Takes a base copy and proposes its pieces. A slot keeps its WAL in the server's directory. */
+export async function seedLog(
   server: ServerProcess,
   reign: Reign,
   origin: Pick<DatabaseFacts, 'isRestored' | 'initialPassword'>,
-): Promise<void> {
+): Promise<{ base: BaseCopy; database: DatabaseFacts }> {
   await server.withConnection((connection) => connection.query(`${DROP_SLOTS}; ${CREATE_SLOT}`));
   const path = join(server.directory.path, 'first.base');
   const base = await takeBaseCopy(server, path);
@@ -156,6 +164,16 @@ async function copyIntoLog(
     foundedLsn: base.endLsn,
     capacities: server.capacities,
   };
+  return { base, database };
+}
+
+async function copyIntoLog(
+  parts: RoleParts,
+  server: ServerProcess,
+  reign: Reign,
+  origin: Pick<DatabaseFacts, 'isRestored' | 'initialPassword'>,
+): Promise<void> {
+  const { base, database } = await seedLog(server, reign, origin);
   const fromLsn = segmentStart(base.startLsn);
   reign.propose({ kind: 'found', database, base, lsn: fromLsn }, (state) => state.database !== undefined);
   void runTap({

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { degraded, type HealthFinding, warning } from '../../../host/health.ts';
 import type { DatabaseFacts } from '../log/log-state.ts';
+import { STALL_MS } from '../settings/limits.ts';
 
 export const PLATFORM = `${process.platform}-${process.arch}`;
 
@@ -38,7 +39,10 @@ export async function buildFactsOf(directory: string): Promise<BuildFacts> {
 }
 
 async function extensionsOf(directory: string): Promise<string[]> {
-  const shared = await promisify(execFile)(join(directory, 'pg_config'), ['--sharedir']).then(
+  const shared = await promisify(execFile)(join(directory, 'pg_config'), ['--sharedir'], {
+    timeout: STALL_MS,
+    killSignal: 'SIGKILL',
+  }).then(
     ({ stdout }) => stdout.trim(),
     () => join(directory, '..', 'share', 'postgresql'),
   );
@@ -83,6 +87,6 @@ export function buildFindings(
   });
 }
 
-function without(names: readonly string[], others: readonly string[]): string[] {
+export function without(names: readonly string[], others: readonly string[]): string[] {
   return [...new Set(names)].filter((name) => !others.includes(name));
 }

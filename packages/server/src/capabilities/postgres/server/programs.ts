@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, globSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+import { STALL_MS } from '../settings/limits.ts';
 import { BUNDLED, type PostgresSettings } from '../settings/settings.ts';
 import { type BuildFacts, buildFactsOf, type DatabaseNeeds, misfitOf } from './builds.ts';
 import { findBundle, linkLibraries, sharedCopy } from './bundle.ts';
@@ -50,18 +51,38 @@ export async function findPrograms(
 ): Promise<PostgresPrograms> {
   const account = await findAccount(systemUser);
   const isGiven = binDirectory !== undefined && binDirectory !== BUNDLED;
-  const given = isGiven ? [await programsIn(binDirectory, account)] : [];
+  const given = isGiven ? await givenPrograms(binDirectory, account) : [];
   const installed = binDirectory === undefined ? await installedPrograms(systemUser) : [];
   const fits = (programs: PostgresPrograms): boolean => misfitOf(database, programs) === undefined;
   // Releases that recorded no features took npm's build by default. Its indexes depend on its own ICU.
   const prefersBundle = database !== undefined && database.features === undefined;
   const needsBundle = !isGiven && (prefersBundle || !installed.some(fits));
   const candidates = [...given, ...(needsBundle ? await bundledPrograms(account) : []), ...installed];
-  const [first] = candidates;
+  const first = candidates.find(({ major }) => major === database?.major) ?? candidates[0];
   const chosen = candidates.find(fits);
   if (chosen !== undefined) return chosen;
   if (first !== undefined) throw new Error(`${misfitOf(database, first)}. ${REMEDY}`);
   throw new Error(`PostgreSQL ${database?.major ?? `${MAJOR_MIN} or later`} is not installed. ${REMEDY}`);
+}
+
+/** The major versions among which `findPrograms` chooses, apart from its last resort. */
+export async function availableMajors({ binDirectory, systemUser }: ProgramChoice): Promise<number[]> {
+  const all = await (binDirectory === undefined
+    ? installedPrograms(systemUser)
+    : givenPrograms(binDirectory, await findAccount(systemUser)));
+  return [...new Set(all.map(({ major }) => major))];
+}
+
+/** One that runs is enough: the new version may not be installed yet, or the old one no longer. */
+async function givenPrograms(list: string, account: SystemAccount | undefined): Promise<PostgresPrograms[]> {
+  const attempts = (existsSync(list) ? [list] : list.split(delimiter)).map((one) =>
+    one === BUNDLED ? bundledPrograms(account) : programsIn(one, account),
+  );
+  const found = (await Promise.allSettled(attempts)).flatMap((one) =>
+    one.status === 'fulfilled' ? one.value : [],
+  );
+  if (found.length === 0) await Promise.all(attempts);
+  return found;
 }
 
 /** Those of this machine that run, the latest first. */
@@ -113,6 +134,8 @@ async function bundledPrograms(account: SystemAccount | undefined): Promise<Post
 async function versionIn(directory: string, account: SystemAccount | undefined): Promise<string> {
   const { stdout } = await run(join(directory, 'postgres'), ['--version'], {
     cwd: '/',
+    timeout: STALL_MS,
+    killSignal: 'SIGKILL',
     uid: account?.uid,
     gid: account?.gid,
   });

@@ -1,12 +1,12 @@
 /** What a member is told about its PostgreSQL, and which of PostgreSQL's parameters Synod decides. */
-import { resolve } from 'node:path';
+import { delimiter, resolve } from 'node:path';
 
 export interface PostgresSettings {
   /** These addresses lead to the primary. */
   readonly listenUrls: readonly string[];
   /** These addresses lead to this member's own copy. */
   readonly listenReadUrls: readonly string[];
-  /** The directory with `postgres` and `initdb`. Undefined: `findPrograms` chooses. */
+  /** The directory with `postgres` and `initdb`, or several as in PATH. Undefined: `findPrograms` chooses. */
   readonly binDirectory: string | undefined;
   /** The system's user that runs PostgreSQL if the member runs as root. Undefined: a usual one. */
   readonly systemUser: string | undefined;
@@ -25,7 +25,10 @@ export const BUNDLED = 'npm';
 
 export function binDirectoryOf(given: string, workingDirectory: string): string | undefined {
   if (given === '') return undefined;
-  return given === BUNDLED ? given : resolve(workingDirectory, given);
+  return given
+    .split(delimiter)
+    .map((one) => (one === BUNDLED ? one : resolve(workingDirectory, one)))
+    .join(delimiter);
 }
 
 export const GROUP_NAME = 'postgres';
