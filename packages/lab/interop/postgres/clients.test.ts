@@ -236,7 +236,7 @@ describe('clients of PostgreSQL', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
       'listen x',
       'create temp table t ()',
       'select pg_advisory_lock(1)',
-      "set app.tenant = '7'",
+      "select set_config('app.' || 'tenant', '7', false)",
       'declare c cursor with hold for select',
     ]) {
       const bound = await connect(entry.url);

@@ -96,6 +96,33 @@ describe('PostgreSQL across changes of the primary', { skip, timeout: SUITE_TIME
     for (const session of [kept, unnamed, skipped]) session.close();
   });
 
+  test('PG8 parameters move with a session if their names are known', async () => {
+    await valueAt(cluster.url, 'create database tenants');
+    const url = cluster.url.replace(/postgres$/, 'tenants');
+    await valueAt(
+      url,
+      `create function enter(id text) returns text return set_config('app.shop', id, false);
+      create function put(name text) returns text return set_config(name, '1', false)`,
+    );
+    const kept = await sessionAfter(
+      "set app.id = 'é'; select enter('7'), set_config('jit', 'off', false)",
+      url,
+    );
+    await kept.query('select set_config($1, $2, false)', 'app.bound', '8');
+    const plain = await sessionAfter('', url);
+    const computed = await sessionAfter("select put('app.other')", url);
+    await handOver();
+    const shown = await kept.query('show app.id; show app.shop; show jit; show app.bound');
+    assert.deepEqual(shown.flat(), ['é', '7', 'off', '8']);
+    await assert.rejects(plain.query('show app.shop'), /unrecognized/);
+    await assert.rejects(computed.query('select'), /the function put may have set/);
+    plain.close();
+    await valueAt(url, "create view indirect as select put('app.other')");
+    await kept.query('table indirect');
+    await handOver();
+    await assert.rejects(kept.query('select'), /the function put may have set/);
+  });
+
   test('PG11 a logical slot gives each change once across a hand-over and a fail-over', async () => {
     const sql = (text: string): Promise<string> => valueAt(cluster.url, text);
     const changes = (): Promise<string> =>

@@ -55,19 +55,43 @@ test('a Sync that PostgreSQL ignores during COPY is not waited for', () => {
   assert.equal(failed.isIdle, false);
 });
 
-test('a session that may have a custom parameter is not moved', () => {
-  const after = (sql: string) => (): unknown => {
-    const tracker = new SessionTracker();
-    tracker.requests.scan(parseMessage('name', sql));
-    return tracker.belongings();
-  };
+function namesAfter(...requests: readonly (string | Buffer)[]): string[] {
+  const tracker = new SessionTracker();
+  for (const one of requests) tracker.requests.scan(typeof one === 'string' ? parseMessage('s', one) : one);
+  tracker.belongings();
+  return [...tracker.trail.names];
+}
+
+const BOUND = 'select set_config($2::text, $1, false)';
+
+test('PG8 the names of custom parameters are found in SQL and in bound values', () => {
   for (const sql of [
-    'SET app.id = 1',
+    'SET App.id = 1',
     'set session "app.id" to 1',
-    'set /* why */ app.id = 1',
-    'select set_config($1, $2, false)',
+    'set /* why */ "app"."id" = 1',
+    "select set_config('jit', 'off', false), pg_catalog.set_config('app.id', $1, $2)",
+    "do 'begin perform set_config(''app.id'', ''1'', false); end'",
   ])
-    assert.throws(after(sql), /custom parameter/, sql);
-  for (const sql of ['set local app.id = 1', "select set_config('app.id', $1, true)", 'update t set a = t.b'])
-    assert.doesNotThrow(after(sql), sql);
+    assert.deepEqual(namesAfter(sql), ['app.id'], sql);
+  for (const sql of ['set local app.id = 1', "select set_config(f(x), ')', true)", 'update t set a = t.b'])
+    assert.deepEqual(namesAfter(sql), [], sql);
+  const binds = ['a.b', 'TimeZone', 'c.d'].map((name) => executeMessages('s', ['x.y', name]));
+  assert.deepEqual(namesAfter(BOUND, ...binds), ['a.b', 'c.d']);
+  const unnamed = (sql: string, name: string) => [parseMessage('', sql), executeMessages('', ['', name])];
+  assert.deepEqual(namesAfter(...unnamed(BOUND, 'a.b'), ...unnamed('select $1, $2', 'c.d')), ['a.b']);
+});
+
+test('PG8 a session that may have set what cannot be read is not moved', () => {
+  for (const requests of [
+    ["select set_config('app.' || x, '1', false)"],
+    ['select set_config(x, f(1, true), false)'],
+    ["do $$ begin execute 'set app.x' || y || ' = 1'; end $$"],
+    ["do $$ begin execute format('set %s = 1', x); end $$"],
+    [`prepare p as ${BOUND}`],
+    [BOUND, message('Q', "execute s('1', 'app.id')")],
+    [BOUND, message('B', '', 's', Buffer.of(0))],
+    [BOUND, ...Array.from({ length: 1_001 }, (_, at) => executeMessages('s', ['', `a.b${at}`]))],
+  ])
+    assert.throws(() => namesAfter(...requests), /custom parameter/, String(requests[0]));
+  assert.throws(() => namesAfter(BOUND, executeMessages('s', ['0.5', 'Seed'])), /random seed/);
 });

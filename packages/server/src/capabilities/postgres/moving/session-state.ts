@@ -13,6 +13,7 @@ import {
 } from '../wire/messages.ts';
 import type { ScramTranscript } from '../wire/scram.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
+import { SETS_HIDDEN_STATE, SETS_PARAMETER, SessionTrail } from './session-trail.ts';
 
 export interface SqlSessionState {
   readonly settings: Readonly<Record<string, string>> | null;
@@ -37,16 +38,14 @@ export interface MovedSession {
   readonly unnamedStatement: string | undefined;
 }
 
-/**
- * SQL that may set a parameter such as `app.tenant` for a whole session. PostgreSQL does not list such parameters, so
- * they cannot be moved. The pattern is valid in PostgreSQL too.
- */
-export const SETS_CUSTOM_PARAMETER =
-  /set_config"?\s*\((?![^()]*,\s*true\s*\))|(^|\W)set(\s+session)?\s*(\/\*|--|[\s"](\w|%)+"?\s*\.|\s%)/i;
-
-/** SQL that leaves state in the session which PostgreSQL does not show. The pattern is valid in PostgreSQL too. */
-export const SETS_HIDDEN_STATE =
-  /setseed"?\s*\(|(^|[;\0])\s*set\s+(session\s+)?seed\W|pg_replication_origin_session_setup/i;
+/** A function of the database that may leave something in a session. */
+interface SuspectFunction {
+  readonly name: string;
+  readonly body: string;
+  readonly has_variables: boolean;
+  /** A trigger, a view, another function or the like may call it. */
+  readonly is_used: boolean;
+}
 
 /** Objects that initdb makes have lower ids. */
 const FIRST_USER_OID = 16_384;
@@ -55,8 +54,14 @@ const FROM_LOGIN = "('global', 'database', 'user', 'database user')";
 
 /** The state is in hex, so that it does not depend on the session's encoding. */
 const CAPTURE = `with functions as (
-    select lanname, coalesce(pg_get_function_sqlbody(p.oid), prosrc) as body
+    select p.oid, proname, lanname, coalesce(pg_get_function_sqlbody(p.oid), prosrc) as body
     from pg_proc p join pg_language l on l.oid = prolang where p.oid >= ${FIRST_USER_OID}
+  ), suspects as (
+    select proname as name, body, has_variables,
+      exists (select from pg_depend where refclassid = 'pg_proc'::regclass and refobjid = f.oid)
+      or exists (select from functions o where o.oid <> f.oid and strpos(lower(o.body), lower(f.proname)) > 0) as is_used
+    from functions f, lateral (select lanname ~ '^pl(perl|python)' and body ~ $3 as has_variables) v
+    where body ~* $1 or body ~* $2 or has_variables
   ), settings as (
     select * from pg_settings where name not in
       ('client_encoding', 'transaction_isolation', 'transaction_read_only', 'transaction_deferrable')
@@ -76,17 +81,18 @@ const CAPTURE = `with functions as (
     when exists (select from pg_class where relpersistence = 'u'
       and case relkind when 'r' then pg_relation_size(oid) > 0 else relkind = 'S' end)
       then 'its database has unlogged tables or sequences, which begin anew there'
-    when exists (select from functions where body ~* $1) then 'a function may have set a custom parameter'
-    when exists (select from functions where body ~* $2 or lanname ~ '^pl(perl|python)' and body ~ $3)
-      then 'a function may have left state in it'
   end,
   encode(convert_to(json_build_object(
     'settings', (select json_object_agg(name, setting) from settings where source = 'session'),
     'defaults', (select json_agg(defaults) from defaults),
+    'suspects', (select coalesce(json_agg(suspects), '[]') from suspects),
     'sessionUser', session_user, 'role', current_setting('role'), 'encoding', current_setting('client_encoding'),
     'statements', (select json_agg(s) from
       (select name, statement, parameter_types::oid[]::int8[] as types, from_sql from pg_prepared_statements) s)
   )::text, 'UTF8'), 'hex')`;
+const CAPTURE_CUSTOM = `select encode(convert_to(coalesce(json_object_agg(name, value), '{}')::text, 'UTF8'), 'hex')
+  from json_array_elements_text($1) names (name), current_setting(name, true) value
+  where value is not null and name not in (select lower(name) from pg_settings)`;
 /** The variables in which PL/Perl and PL/Python keep values for a session. */
 const SESSION_VARIABLES = String.raw`\m(_SHARED|GD|SD)\M`;
 
@@ -105,20 +111,43 @@ export function cannotMove(reason: string): SqlFailure {
 }
 
 /** Rejects with the reason if the session has state that cannot be moved. Afterwards the session is of no more use. */
-export async function captureSession(connection: SqlConnection): Promise<SqlSessionState> {
+export async function captureSession(
+  connection: SqlConnection,
+  trail: SessionTrail,
+): Promise<SqlSessionState> {
   // The next query replaces the unnamed statement.
   const unnamed = await shapeOf(connection, ['']).catch(() => null);
-  const patterns = [SETS_CUSTOM_PARAMETER.source, SETS_HIDDEN_STATE.source, SESSION_VARIABLES];
+  const patterns = [SETS_PARAMETER.source, SETS_HIDDEN_STATE.source, SESSION_VARIABLES];
   const [obstacle, hex = ''] = await connection.row(CAPTURE, ...patterns);
   if (obstacle !== '') throw new Error(obstacle);
-  const state: SqlSessionState = JSON.parse(Buffer.from(hex, 'hex').toString());
+  const { suspects, ...state } = fromHex<SqlSessionState & { suspects: SuspectFunction[] }>(hex);
+  const names = customNames(trail, suspects);
+  const custom =
+    names.length > 0 && fromHex<object>(await connection.value(CAPTURE_CUSTOM, JSON.stringify(names)));
   // PostgreSQL refuses a statement whose columns have changed. Prepared anew, it would answer with the new ones.
   const named = await shapeOf(connection, namesIn(state), set('client_encoding', 'UTF8')).catch(
     ({ message }: Error) => {
       throw new Error(`one of its prepared statements is outdated (${message})`);
     },
   );
-  return { ...state, shapes: { named, unnamed } };
+  return { ...state, settings: { ...state.settings, ...custom }, shapes: { named, unnamed } };
+}
+
+/** The custom parameters that the session or a function may have set. @throws Error if they may have left more */
+function customNames(trail: SessionTrail, suspects: readonly SuspectFunction[]): string[] {
+  const ofFunctions = suspects.flatMap(({ name, body, has_variables, is_used }) => {
+    const inside = new SessionTrail();
+    inside.read(body);
+    const obstacle = has_variables ? 'may have left state in it' : inside.obstacle;
+    if (obstacle !== undefined && (is_used || trail.mayHaveCalled(name)))
+      throw new Error(`the function ${name} ${obstacle}`);
+    return [...inside.names];
+  });
+  return [...trail.names, ...ofFunctions];
+}
+
+function fromHex<Value>(hex: string): Value {
+  return JSON.parse(Buffer.from(hex, 'hex').toString());
 }
 
 export async function restoreSession(

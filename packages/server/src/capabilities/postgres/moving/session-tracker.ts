@@ -1,7 +1,8 @@
 /** Watches both directions of a session, to know when it is idle and what it needs at another primary. No commit's safety depends on it. */
 import { MessageScanner } from '../wire/message-scanner.ts';
 import { ANSWER, AUTHENTICATION, COPY, REQUEST } from '../wire/messages.ts';
-import { type MovedSession, SETS_CUSTOM_PARAMETER, SETS_HIDDEN_STATE } from './session-state.ts';
+import type { MovedSession } from './session-state.ts';
+import { SessionTrail } from './session-trail.ts';
 
 const WEAKENS_COMMIT = /\bset\s+(local\s+|session\s+)?synchronous_commit\s*(=|to)\s*'?(off|local)/i;
 /** Every statement that the other patterns find has one of these words. */
@@ -10,7 +11,7 @@ const TAKES_LOCK = /advisory_(xact_)?lock/i;
 
 export class SessionTracker {
   readonly requests = new MessageScanner(
-    [REQUEST.query, REQUEST.parse, REQUEST.password],
+    [REQUEST.query, REQUEST.parse, REQUEST.bind, REQUEST.password],
     (type, body, isWhole) => this.requested(type, body, isWhole),
   );
   readonly answers = new MessageScanner(
@@ -33,8 +34,7 @@ export class SessionTracker {
   private unnamedStatement: Buffer | undefined;
   /** Parse messages that the server has not confirmed. It skips those that follow an error. */
   private unparsed = 0;
-  private maySetCustomParameter = false;
-  private maySetHiddenState = false;
+  readonly trail = new SessionTrail();
   /** The server's next message tells whether the password is right. */
   awaitsVerdict = false;
   /** The last message of either side explains why the connection ends. */
@@ -68,8 +68,7 @@ export class SessionTracker {
 
   /** What only the proxy knows of the session. @throws Error if the session cannot be moved */
   belongings(): Omit<MovedSession, 'state'> {
-    if (this.maySetCustomParameter) throw new Error('it may have set a custom parameter');
-    if (this.maySetHiddenState) throw new Error('it may have set a random seed or a replication origin');
+    if (this.trail.obstacle !== undefined) throw new Error(`it ${this.trail.obstacle}`);
     const [clientFirst = '', serverFirst = '', clientFinal = ''] = this.login;
     return {
       login: [clientFirst, serverFirst, clientFinal],
@@ -91,14 +90,17 @@ export class SessionTracker {
     this.isEndExplained ||= type === REQUEST.terminate;
     this.isInRequest = type !== REQUEST.query && type !== REQUEST.sync && type !== REQUEST.call;
     if (!this.isInRequest) this.unanswered++;
+    if (type === REQUEST.bind) this.trail.bind(body);
+    if (type === REQUEST.call) this.trail.calledUnknown();
     if (type !== REQUEST.query && type !== REQUEST.parse) return;
     if (type === REQUEST.parse) this.unparsed++;
     if (type === REQUEST.query) this.unnamedStatement = undefined;
     else if (body[0] === 0) this.unnamedStatement = body;
     const sql = body.toString('latin1');
-    if (isWhole && !MAY_CHANGE_SESSION.test(sql)) return;
-    this.maySetCustomParameter ||= !isWhole || SETS_CUSTOM_PARAMETER.test(sql);
-    this.maySetHiddenState ||= SETS_HIDDEN_STATE.test(sql);
+    if (!isWhole)
+      this.trail.obstacle ??= 'has sent a statement that is too long to be searched for custom parameters';
+    this.trail.read(sql, type === REQUEST.parse);
+    if (!MAY_CHANGE_SESSION.test(sql)) return;
     this.mayHoldLock ||= TAKES_LOCK.test(sql);
     this.hasWeakenedCommit ||= WEAKENS_COMMIT.test(sql);
   }
@@ -116,6 +118,7 @@ export class SessionTracker {
       this.isInTransaction = String.fromCharCode(body[0] ?? 0) !== 'I';
       if (this.awaitsAnswer || this.unparsed === 0) return;
       this.unparsed = 0;
+      this.trail.parseSkipped();
       this.unnamedStatement = undefined;
     } else if (type === ANSWER.cancelKey) this.cancelKey = body.toString('hex');
     else if (this.awaitsVerdict) this.login.push(body.toString('utf8', 4));

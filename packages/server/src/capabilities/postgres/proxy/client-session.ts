@@ -170,7 +170,7 @@ export class ProxiedSession {
     try {
       moved = {
         ...this.tracker.belongings(),
-        state: await inTime(captureSession(old), DRAIN_MS, 'reading its state'),
+        state: await inTime(captureSession(old, this.tracker.trail), DRAIN_MS, 'reading its state'),
       };
     } catch (error) {
       throw cannotMove((error as Error).message);

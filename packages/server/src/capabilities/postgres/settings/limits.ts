@@ -80,6 +80,8 @@ export const STARTUP_BYTES_MAX = 10_000;
 export const MESSAGE_BYTES_MAX = 64 * MIB;
 /** Bytes at the beginning of a forwarded message that the proxy looks at. */
 export const INSPECTED_BYTES_MAX = 256 * KIB;
+/** Names that the proxy remembers of a session: of custom parameters, of statements that set them, and of functions. */
+export const TRAIL_NAMES_MAX = 1_000;
 
 /** A client must send its first message within this time. */
 export const STARTUP_TIMEOUT_MS = 10_000;
