@@ -10,14 +10,8 @@ import { continuedImage, resumeLsn, wholeImage } from '../log/archive-image.ts';
 import { foundedDatabase, lastTimeline } from '../log/log-state.ts';
 import { lsnText } from '../log/positions.ts';
 import { catchUp } from '../replication/reign.ts';
-import {
-  HAND_OVER_MS,
-  PRIMARY_WAIT_MS,
-  QUESTION_MS,
-  STALL_MS,
-  STARTUP_BYTES_MAX,
-  STARTUP_TIMEOUT_MS,
-} from '../settings/limits.ts';
+import type { PostgresReport } from '../roles/peers.ts';
+import { QUESTION_MS, STALL_MS, STARTUP_BYTES_MAX, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
 import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
@@ -172,13 +166,15 @@ export class OperatorDesk {
       throw new Error(
         `${name === undefined ? 'no member is' : `${name} is not`} ready to take over. See "synod postgres status"`,
       );
-    if (
-      !(await changes.until(
-        () => archive.state.reign > reign && archive.state.phase === 'serving',
-        HAND_OVER_MS + PRIMARY_WAIT_MS,
-      ))
-    )
-      throw new Error('the hand-over has not finished yet. See "synod postgres status"');
+    const isDone = (): boolean => archive.state.reign > reign && archive.state.phase === 'serving';
+    for (let busyAtMs = performance.now(); !(await changes.until(isDone, QUESTION_MS)); ) {
+      const report = (await this.router.askPrimary({ kind: 'report' }).catch(() => {})) as
+        | PostgresReport
+        | undefined;
+      if (report?.isHandingOver || report?.role === 'promoting') busyAtMs = performance.now();
+      if (performance.now() - busyAtMs > STALL_MS)
+        throw new Error('the hand-over has not finished yet. See "synod postgres status"');
+    }
     const successor = present(archive.state.primary, 'every reign has a primary');
     return names.get(successor) ?? successor;
   }

@@ -16,7 +16,8 @@ export interface SessionUpstream {
   readonly reign: number | undefined;
 }
 
-type Question = Exclude<PostgresPeerRequest, SqlSessionRequest | { kind: 'base' }>;
+type ForSession = Extract<PostgresPeerRequest, { kind: 'session' | 'rewind' }>;
+type Question = Exclude<PostgresPeerRequest, ForSession | { kind: 'base' }>;
 
 export class PrimaryRouter {
   readonly supervisor: Supervisor;
@@ -67,7 +68,7 @@ export class PrimaryRouter {
     const peer = new MessageStream(stream);
     try {
       const request = await inTime(peer.nextJson<PostgresPeerRequest>(), STARTUP_TIMEOUT_MS, 'the request');
-      if (request.kind !== 'session') {
+      if (request.kind !== 'session' && request.kind !== 'rewind') {
         if (request.kind === 'base') await sendBaseCopy(this.supervisor.parts, peer);
         else peer.sendJson(await this.answer(request));
         hangUp(stream);
@@ -97,9 +98,10 @@ export class PrimaryRouter {
     }
   }
 
-  private openHere(request: SqlSessionRequest): Promise<Duplex> {
+  private async openHere(request: ForSession): Promise<Duplex> {
     const { primary } = this.supervisor;
-    return primary?.openSession(request) ?? Promise.reject(new Error('the last primary has ended'));
+    if (primary === undefined) throw new Error('the last primary has ended');
+    return request.kind === 'rewind' ? primary.openForRewind(request.reign) : primary.openSession(request);
   }
 
   private async retry(client: Duplex, attempt: () => Promise<SessionUpstream>): Promise<SessionUpstream> {

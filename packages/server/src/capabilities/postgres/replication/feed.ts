@@ -1,6 +1,4 @@
 /** Serves the archive's WAL to this member's standby, as a primary would. So the standby sees only what the log has accepted. */
-import { once } from 'node:events';
-import { rmSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { WalArchive } from '../log/archive.ts';
@@ -54,10 +52,7 @@ export class StandbyFeed {
       // The standby connects again.
       this.converse(new MessageStream(socket), directory.programs.version).catch(() => socket.destroy());
     });
-    rmSync(directory.feedSocket, { force: true });
-    await once(this.listener.listen(directory.feedSocket), 'listening');
-    this.listener.on('error', () => {});
-    directory.giveToServer(directory.feedSocket);
+    await directory.listen(this.listener);
   }
 
   /** Whether the standby is on the last timeline, and has synced it up to `lsn` or to its end. */

@@ -60,6 +60,16 @@ export class Reign {
     return undefined;
   }
 
+  /** Goes on with the reign that this member had before its restart. Only for a server that has all of that reign's WAL. */
+  static resume(ports: ReignPorts): Reign | undefined {
+    const { reign: number, primary, phase, endLsn } = ports.archive.state;
+    if (primary !== ports.self || (phase !== 'serving' && phase !== 'draining')) return undefined;
+    const reign = new Reign(ports, number);
+    reign.acceptedLsn = endLsn;
+    reign.proposedLsn = endLsn;
+    return reign;
+  }
+
   private constructor(ports: ReignPorts, number: number) {
     this.ports = ports;
     this.number = number;

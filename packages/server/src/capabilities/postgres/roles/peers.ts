@@ -29,12 +29,15 @@ export type PostgresPeerRequest =
   | { readonly kind: 'base' }
   | { readonly kind: 'cancel'; readonly key: string }
   | { readonly kind: 'handOver'; readonly to: MemberId | undefined }
+  /** After the answer, the stream carries a session of the members' role, from its login's answers on. */
+  | { readonly kind: 'rewind'; readonly reign: number }
   /** After the answer, the stream carries the session. */
   | SqlSessionRequest;
 
 export const ROLES = [
   'waiting',
   'founding',
+  'rewinding',
   'rebuilding',
   'starting',
   'standby',
@@ -51,6 +54,7 @@ export interface PostgresReport {
   /** Whether it is a good choice for the next primary. */
   readonly isFit: boolean;
   readonly isStopping: boolean;
+  readonly isHandingOver?: boolean;
   /** Whether `synod postgres restore` has left a database here. */
   readonly hasRestored: boolean;
   /** How far its PostgreSQL has come in the WAL. */

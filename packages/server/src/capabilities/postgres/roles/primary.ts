@@ -10,18 +10,18 @@ import { GatedStream } from '../replication/gated-stream.ts';
 import type { Reign } from '../replication/reign.ts';
 import { stretched } from '../replication/reign.ts';
 import { runTap } from '../replication/tap.ts';
-import { refuseMemberRole, type ServerProcess } from '../server/server-process.ts';
+import { BEYOND_MAX_CONNECTIONS, refuseMemberRole, type ServerProcess } from '../server/server-process.ts';
 import {
   ADMISSION_CHECK_MS,
-  CLEAN_STOP_MS,
   DRAIN_MS,
   PRIMARY_SYNC_MS,
   QUESTION_MS,
+  SHORT_CHECKPOINT_MS,
   STALL_MS,
 } from '../settings/limits.ts';
 import { applySlotLimit } from '../slots/slot-limit.ts';
 import { inTime } from '../waiting/changes.ts';
-import { SqlFailure, type StartupRequest } from '../wire/messages.ts';
+import { SqlFailure, type StartupRequest, startupMessage } from '../wire/messages.ts';
 import { provenSecret } from '../wire/scram.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
@@ -176,23 +176,42 @@ export class Primary {
     return session.once('close', () => this.sessions.delete(session));
   }
 
+  /** A session as the member, for a former primary that rewinds. */
+  openForRewind(reign: number): Duplex {
+    if (reign !== this.reign.number) throw new Error('the primary has changed');
+    const startup = this.server.memberStartup();
+    const socket = this.server.connectFor(startup);
+    socket.write(startupMessage(startup));
+    return new GatedStream(socket, this.gate);
+  }
+
   cancel(key: string): Promise<void> {
     return this.server.cancel(this.cancelKeys.get(key) ?? key);
   }
 
+  /** Writes the changed pages while clients are still served. That leaves little for the checkpoint of the stop. */
+  async writePages(): Promise<void> {
+    const { server } = this;
+    for (let lastMs = Number.POSITIVE_INFINITY; ; ) {
+      const startMs = performance.now();
+      const checkpoint = server.withConnection(
+        (connection) => connection.query('checkpoint'),
+        BEYOND_MAX_CONNECTIONS,
+      );
+      const isDone = await server.whileWorking(checkpoint, /checkpointer/, STALL_MS).catch(() => false);
+      const tookMs = performance.now() - startMs;
+      if (!isDone || tookMs < SHORT_CHECKPOINT_MS || tookMs > lastMs / 2) return;
+      lastMs = tookMs;
+    }
+  }
+
   /**
-   * Lets the sessions move away, and stops the server.
+   * Lets the sessions move away, and stops the server. Call `writePages` first.
    * @returns whether the log has all of its WAL, so that its files may serve a standby
    */
   async stepDown(successor: MemberId | undefined): Promise<boolean> {
     const { server, reign } = this;
     const { changes, archive } = this.parts;
-    // Clients do not wait for this checkpoint, and it leaves little for the last one.
-    await inTime(
-      server.withConnection((connection) => connection.query('checkpoint')),
-      CLEAN_STOP_MS,
-      'a checkpoint',
-    ).catch(() => {});
     reign.propose({ kind: 'drain', successor }, ({ phase }) => phase === 'draining');
     if (!(await changes.until(() => archive.state.phase === 'draining', stretched(this.parts, QUESTION_MS))))
       return false;

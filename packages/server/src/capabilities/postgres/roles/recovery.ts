@@ -3,6 +3,7 @@
  * all that it wrote. The next `Primary` has a gate and a tap of its own, so no answer from before the crash can pass.
  */
 
+import type { WalArchive } from '../log/archive.ts';
 import { databaseOf, lastTimeline } from '../log/log-state.ts';
 import { lsnText, parseLsn } from '../log/positions.ts';
 import { isUnfinishedRecord } from '../log/wal-tail.ts';
@@ -15,7 +16,7 @@ import type { RoleParts } from './role-parts.ts';
 import type { Standby } from './standby.ts';
 
 /** Subscriptions and jobs act on the world outside, where no gate holds them. */
-const WITHOUT_WORKERS = { max_logical_replication_workers: '0', 'cron.launch_active_jobs': 'off' };
+export const WITHOUT_WORKERS = { max_logical_replication_workers: '0', 'cron.launch_active_jobs': 'off' };
 
 export interface Recovery {
   readonly standby: Standby;
@@ -27,11 +28,12 @@ export interface Recovery {
 
 /** Call it after the last `Primary` is closed. Resolves when the server may serve again. */
 export async function recoverPrimary(parts: RoleParts, recovery: Recovery, isCutOff: boolean): Promise<void> {
-  const { reign, check } = recovery;
+  const { standby, reign, timelineId, check } = recovery;
   const { archive, changes, replica } = parts;
   let recoveredLsn = Number.POSITIVE_INFINITY;
   const restartWith = async (parameters: ServerParameters): Promise<void> => {
-    recoveredLsn = Math.min(recoveredLsn, await restart(recovery, parameters));
+    const server = await standby.restartAsPrimary(parameters);
+    recoveredLsn = Math.min(recoveredLsn, await untilRecovered(server, timelineId, check));
   };
   const isConfirmed = async (): Promise<boolean> =>
     (await catchUp(replica)) &&
@@ -46,21 +48,26 @@ export async function recoverPrimary(parts: RoleParts, recovery: Recovery, isCut
   }
   check();
   await restartWith({});
+  checkRecovered(archive, recoveredLsn, reign.proposedLsn);
+}
+
+/** PG5. @throws Error if a recovery has ended before the WAL that the log has from these files */
+export function checkRecovered(archive: WalArchive, recoveredLsn: number, endLsn: number): void {
   const read = (lsn: number): Buffer => archive.files.readWal(databaseOf(archive.state), lsn, lsn + 4).bytes;
-  if (!isUnfinishedRecord(read, { fromLsn: recoveredLsn, endLsn: reign.proposedLsn }))
+  if (!isUnfinishedRecord(read, { fromLsn: recoveredLsn, endLsn }))
     throw new Error(
-      `PostgreSQL has recovered its WAL only to ${lsnText(recoveredLsn)} of ${lsnText(reign.proposedLsn)}, so its files are damaged`,
+      `PostgreSQL has recovered its WAL only to ${lsnText(recoveredLsn)} of ${lsnText(endLsn)}, so its files are damaged`,
     );
 }
 
 /** Resolves to the end of the WAL that PostgreSQL has replayed. Infinite after a clean stop, which needs no replay. */
-async function restart({ standby, timelineId, check }: Recovery, more: ServerParameters): Promise<number> {
-  const server = await standby.restartAsPrimary(more);
-  const deadline = performance.now() + STALL_MS;
-  await server.untilStarted(() => {
-    check();
-    if (performance.now() > deadline) throw new Error(`its recovery took more than ${STALL_MS} ms`);
-  });
+export async function untilRecovered(
+  server: ServerProcess,
+  timelineId: number,
+  check: () => void,
+): Promise<number> {
+  if (!(await server.whileWorking(server.untilStarted(check), /startup|checkpointer/, STALL_MS)))
+    throw new Error(`its recovery has made no progress for ${STALL_MS} ms`);
   if (lastTimeline(await identify(server)).id !== timelineId)
     throw new Error('PostgreSQL has recovered to another timeline');
   const lsn = await server.withConnection((connection) =>

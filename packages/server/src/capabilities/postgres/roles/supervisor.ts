@@ -1,12 +1,12 @@
 /**
  * Leads a member's PostgreSQL through its roles. Every run of the server begins as a standby. A primary whose server
- * crashes recovers in place. Once its reign is over, its files are rebuilt from the archive, unless the log has all of its
- * WAL up to a clean stop.
+ * crashes recovers in place. Once its reign is over, its files are rewound or rebuilt, unless the log has all of its WAL
+ * up to a clean stop.
  */
 
 import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
-import { type DatabaseFacts, foundedDatabase, lastTimeline } from '../log/log-state.ts';
+import { type DatabaseFacts, databaseOf, foundedDatabase, lastTimeline } from '../log/log-state.ts';
 import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
 import { StandbyFeed } from '../replication/feed.ts';
 import { catchUp, Reign, stretched } from '../replication/reign.ts';
@@ -24,6 +24,7 @@ import {
   SIGN_OF_LIFE_MS,
   STALL_MS,
   STANDBY_LOGIN_MS,
+  STOPPING_CHECKPOINT_MS,
   TAKEOVER_LAG_BYTES_MAX,
   WATCH_MS,
 } from '../settings/limits.ts';
@@ -108,6 +109,7 @@ export class Supervisor {
       build: { features, extras },
       isFit: role === 'standby' && isClose && isWilling && problem === undefined && !parts.links.isCutOff,
       isStopping,
+      isHandingOver: role === 'primary' && this.successor !== undefined,
       hasRestored: role === 'waiting' && hasRestored(parts),
       lsn,
       base: parts.archive.content.base,
@@ -262,6 +264,7 @@ export class Supervisor {
     const { directory, archive, log, stopped } = this.parts;
     await directory.endOrphan();
     if (directory.isTrusted(systemId) && (await directory.hasWholeSegments())) return;
+    if (await this.rewinds()) return;
     this.become('rebuilding');
     this.rebuilds++;
     log.info("builds PostgreSQL's files from the base copy and the log");
@@ -269,6 +272,25 @@ export class Supervisor {
     await unpackBaseCopy(directory, archive.files, archive.content, () => stopped.throwIfAborted()).finally(
       unpin,
     );
+  }
+
+  /** Resolves to false if the files are not those of a former primary, or cannot be used again. */
+  private async rewinds(): Promise<boolean> {
+    const { directory, archive, log, stopped } = this.parts;
+    const mark = await directory.primaryMark();
+    if (mark === undefined) return false;
+    this.become('rewinding');
+    try {
+      const { reuseFiles } = await import('./rewind.ts');
+      await reuseFiles(this.parts, mark).finally(archive.pin());
+      await directory.trust(mark.systemId);
+      log.info('PostgreSQL goes on with the files that it had as the primary');
+      return true;
+    } catch (error) {
+      stopped.throwIfAborted();
+      log.warn(`cannot use the files that PostgreSQL had as the primary: ${(error as Error).message}`);
+      return false;
+    }
   }
 
   private async runServer({ systemId }: DatabaseFacts): Promise<void> {
@@ -341,7 +363,12 @@ export class Supervisor {
       this.problem = INTERRUPTIONS[ending];
       this.become('recovering');
       parts.log.warn(`ended all sessions, because ${this.problem}`);
-      await recoverPrimary(parts, { standby, reign, timelineId: timeline.id, check }, ending === 'cutOff');
+      try {
+        await recoverPrimary(parts, { standby, reign, timelineId: timeline.id, check }, ending === 'cutOff');
+      } catch (error) {
+        if (reign.isCurrent && !this.isStopping && !parts.stopped.aborted) await parts.directory.distrust();
+        throw error;
+      }
     }
   }
 
@@ -358,7 +385,12 @@ export class Supervisor {
     this.problem = undefined;
     this.become('primary');
     try {
+      let isMarked = false;
       while (this.successor === undefined && !this.isStopping) {
+        if (!isMarked && reign.acceptedLsn > 0) {
+          parts.directory.markPrimary(databaseOf(parts.archive.state).systemId, timeline);
+          isMarked = true;
+        }
         parts.stopped.throwIfAborted();
         reign.check();
         if (!server.isRunning) return 'crashed';
@@ -373,6 +405,7 @@ export class Supervisor {
         ]);
       }
       parts.log.info('PostgreSQL steps down as the primary');
+      await this.writePages(primary);
       if (!(await primary.stepDown(this.successor))) return false;
     } finally {
       this.primary = undefined;
@@ -381,5 +414,18 @@ export class Supervisor {
     // The successor does not wait for the sync.
     this.become('waiting');
     return primary.syncFiles();
+  }
+
+  /** The primary serves meanwhile, so it is still watched. */
+  private async writePages(primary: Primary): Promise<void> {
+    const written = primary.writePages().then(() => true);
+    const startMs = performance.now();
+    while (!(await Promise.race([written, this.parts.changes.next(WATCH_MS)]))) {
+      this.parts.stopped.throwIfAborted();
+      primary.reign.check();
+      primary.watch();
+      if (primary.quorum.isCutOff) return;
+      if (this.isStopping && performance.now() - startMs > STOPPING_CHECKPOINT_MS) return;
+    }
   }
 }

@@ -21,25 +21,34 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { readdir, readFile, readlink, realpath, rm, stat } from 'node:fs/promises';
-import { connect, type Socket } from 'node:net';
+import { connect, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { replaceFile, syncPath } from '@synod/network/files/durable-files.ts';
 import { SOCKET_PATH_BYTES_MAX } from '@synod/network/sockets/socket-address.ts';
 import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
-import { SEGMENT_BYTES } from '../log/positions.ts';
+import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { DEFAULT_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
 import { type DatabaseNeeds, misfitOf } from './builds.ts';
+import { pageCacheOf } from './linux-facts.ts';
 import { findPrograms, type PostgresPrograms, type ProgramChoice } from './programs.ts';
 
 export const SOCKET = '.s.PGSQL.5432';
 /** While this file exists, `data` holds nothing that the log lacks. It names the database. */
 const TRUST_MARK = 'trusted';
+/** While this file exists, `data` is as a primary has left it. Base copies and `pg_rewind` leave out files with this prefix. */
+const PRIMARY_MARK = 'data/pgsql_tmp_primary';
 const HAS_DESCRIPTOR_PATHS = process.platform === 'linux';
 
 /** The proxy refuses the members' role to clients. */
 const ACCESS_RULES = `local all,replication ${MEMBER_NAME} trust\nlocal all,replication all scram-sha-256\n`;
+
+/** The timeline of a primary, and the page cache on which its files depend, because it does not sync them. */
+export interface PrimaryMark extends WalTimeline {
+  readonly systemId: string;
+  readonly pageCache: string | undefined;
+}
 
 export class ServerDirectory {
   readonly path: string;
@@ -68,9 +77,13 @@ export class ServerDirectory {
     if (misfitOf(database, this.programs) !== undefined) this.programs = await findPrograms(choice, database);
   }
 
-  /** Where a standby asks the member for WAL. */
-  get feedSocket(): string {
-    return join(this.shortPath, SOCKET);
+  /** Lets the member play the primary, for a standby or for `pg_rewind`. They name `inside` as the host. */
+  async listen(listener: Server): Promise<void> {
+    const path = join(this.shortPath, SOCKET);
+    rmSync(path, { force: true });
+    await once(listener.listen(path), 'listening');
+    listener.on('error', () => {});
+    this.giveToServer(path);
   }
 
   connect(): Socket {
@@ -90,18 +103,42 @@ export class ServerDirectory {
     return names.length > 0;
   }
 
-  trust(systemId: string): Promise<void> {
-    return replaceFile(join(this.path, TRUST_MARK), systemId);
+  async trust(systemId: string): Promise<void> {
+    await rm(join(this.path, PRIMARY_MARK), { force: true });
+    await replaceFile(join(this.path, TRUST_MARK), systemId);
+  }
+
+  get pageCache(): string | undefined {
+    return pageCacheOf(this.data);
+  }
+
+  /** Only once the log has the timeline. Otherwise the next primary would take the same number for other WAL. */
+  markPrimary(systemId: string, timeline: WalTimeline): void {
+    const mark: PrimaryMark = { ...timeline, systemId, pageCache: this.pageCache };
+    this.writeFile(PRIMARY_MARK, JSON.stringify(mark));
+  }
+
+  /** Undefined also if a power cut has left the mark unreadable. */
+  primaryMark(): Promise<PrimaryMark | undefined> {
+    return readFile(join(this.path, PRIMARY_MARK), 'utf8')
+      .then(JSON.parse)
+      .catch(() => undefined);
   }
 
   /** Makes the server's files durable. Rejects if the system reports that an earlier write to one has failed. */
-  syncData(): Promise<void> {
-    return this.run('initdb', ['--sync-only', `--pgdata=${this.inside}/data`]);
+  async syncData(): Promise<void> {
+    try {
+      await this.run('initdb', ['--sync-only', `--pgdata=${this.inside}/data`]);
+    } catch (error) {
+      // The system reports a failed write only once.
+      await this.distrust();
+      throw error;
+    }
   }
 
-  /** Durable when it resolves. */
+  /** The files will be rebuilt. Durable when it resolves. */
   async distrust(): Promise<void> {
-    await rm(join(this.path, TRUST_MARK), { force: true });
+    for (const mark of [PRIMARY_MARK, TRUST_MARK]) await rm(join(this.path, mark), { force: true });
     await syncPath(this.path);
   }
 

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
-import { CLEAN_STOP_MS, POLL_MS, QUESTION_MS, STALL_MS } from '../settings/limits.ts';
+import { CLEAN_STOP_MS, POLL_MS, PROGRESS_CHECK_MS, QUESTION_MS, STALL_MS } from '../settings/limits.ts';
 import {
   CAPACITIES,
   FIXED_PARAMETERS,
@@ -25,6 +25,7 @@ import {
   startupMessage,
 } from '../wire/messages.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
+import { workOfChildren } from './linux-facts.ts';
 import { LoginTurns } from './login-turns.ts';
 import type { ServerDirectory } from './server-directory.ts';
 import { complaintIn, ServerLog } from './server-log.ts';
@@ -149,9 +150,16 @@ export class ServerProcess {
     const socket = this.directory.connect();
     this.connections.add(socket);
     socket.once('close', () => this.connections.delete(socket));
+    return inTime(
+      SqlConnection.open(socket, this.memberStartup(parameters)),
+      STALL_MS,
+      'connecting to PostgreSQL',
+    );
+  }
+
+  memberStartup(parameters: ServerParameters = {}): StartupRequest {
     const newer = this.directory.programs.major >= 17 && { transaction_timeout: '0' };
-    const startup = { version: OPENING.version3, parameters: { ...MEMBER_SESSION, ...newer, ...parameters } };
-    return inTime(SqlConnection.open(socket, startup), STALL_MS, 'connecting to PostgreSQL');
+    return { version: OPENING.version3, parameters: { ...MEMBER_SESSION, ...newer, ...parameters } };
   }
 
   async withConnection<Result>(
@@ -196,10 +204,26 @@ export class ServerProcess {
     this.child.kill('SIGHUP');
   }
 
+  /**
+   * Waits for `work` as long as the server's processes with this title read or write.
+   * @returns false if they have done nothing for `silenceMs`
+   */
+  async whileWorking(work: Promise<unknown>, title: RegExp, silenceMs: number): Promise<boolean> {
+    const done = work.then(() => true);
+    let last = { counters: '', atMs: performance.now() };
+    while (!(await Promise.race([done, delay(PROGRESS_CHECK_MS, false, { ref: false })]))) {
+      const counters = await workOfChildren(this.child.pid, title, this.directory.programs.account);
+      if (counters !== last.counters) last = { counters, atMs: performance.now() };
+      if (performance.now() - last.atMs > silenceMs) return false;
+    }
+    return true;
+  }
+
   /** Stops with a checkpoint. Resolves to false if the server had to be ended without one. */
-  async stop(timeoutMs = CLEAN_STOP_MS): Promise<boolean> {
+  async stop(silenceMs = CLEAN_STOP_MS): Promise<boolean> {
     this.child.kill('SIGINT');
-    const isClean = await inTime(this.ended, timeoutMs, 'stopping').catch(() => false);
+    const isClean =
+      (await this.whileWorking(this.ended, /checkpointer|walsender/, silenceMs)) && (await this.ended);
     if (!isClean) await this.kill();
     return isClean;
   }

@@ -109,8 +109,12 @@ export const STANDBY_LOGIN_MS = 15_000;
 export const SLOW_DISK_MS = 10_000;
 /** A hand-over waits this long for open transactions. */
 export const DRAIN_MS = 5_000;
-/** A clean stop may take this long. After that the server is ended, and its files are rebuilt. */
+/** A clean stop may make no progress for this long, while clients wait. After that the server is ended. */
 export const CLEAN_STOP_MS = 5_000;
+/** A hand-over repeats its checkpoint until one is this short, or no shorter than half of the last. */
+export const SHORT_CHECKPOINT_MS = 200;
+/** How often a long wait looks whether the server still works. */
+export const PROGRESS_CHECK_MS = 1_000;
 /** A new leader waits this long for a sign of life from the primary before it takes over. */
 export const SIGN_OF_LIFE_MS = 300;
 /** Other questions between members wait this long. */
@@ -125,5 +129,7 @@ export const WATCH_MS = 250;
 /** The pause after a failure doubles from the first to the last value. */
 export const RETRY_FIRST_MS = 100;
 export const RETRY_LAST_MS = 30_000;
-/** The longest that a primary takes to step down: two checkpoints and the wait for transactions. */
-export const HAND_OVER_MS = 2 * CLEAN_STOP_MS + DRAIN_MS + QUESTION_MS;
+/** A member that stops spends at most this long on those checkpoints, because service managers kill it after 30 s. */
+export const STOPPING_CHECKPOINT_MS = 15_000;
+/** It waits this long for its whole hand-over. */
+export const HAND_OVER_MS = STOPPING_CHECKPOINT_MS + DRAIN_MS + CLEAN_STOP_MS;

@@ -46,20 +46,39 @@ export function readSlot(data: string, seen: SeenSlot, nextTransactionId: number
 
 /** Gives a stopped standby the log's slots, and the WAL for them that it has removed or never had. */
 export async function installSlots(directory: ServerDirectory, archive: WalArchive): Promise<void> {
-  const { state, firstLsn } = archive.content;
-  const database = databaseOf(state);
+  const { state } = archive;
   for (const { files } of state.slots?.list ?? [])
     for (const [path, content] of Object.entries(files)) {
       directory.makeDirectory(join(directory.data, dirname(path)));
       directory.writeFile(`data/${path}`, Buffer.from(content, 'base64'));
     }
-  const fromLsn = segmentStart(Math.max(firstLsn, Math.min(neededBySlots(state, 'lsn'), state.endLsn)));
-  for (let start = fromLsn; start + SEGMENT_BYTES <= state.endLsn; start += SEGMENT_BYTES) {
+  await restoreSegments(
+    directory,
+    archive,
+    Math.min(neededBySlots(state, 'lsn'), state.endLsn),
+    state.endLsn,
+  );
+}
+
+/** Gives a stopped server the whole segments of this span that it lacks, as far as the archive has them. */
+export async function restoreSegments(
+  directory: ServerDirectory,
+  archive: WalArchive,
+  fromLsn: number,
+  endLsn: number,
+): Promise<void> {
+  const { state, firstLsn } = archive.content;
+  const database = databaseOf(state);
+  for (
+    let start = segmentStart(Math.max(firstLsn, fromLsn));
+    start + SEGMENT_BYTES <= endLsn;
+    start += SEGMENT_BYTES
+  ) {
     // PostgreSQL reads a segment from the last timeline that has a part of it.
     const timelines = database.timelines.filter(({ startLsn }) => startLsn < start + SEGMENT_BYTES);
     const name = `data/pg_wal/${segmentName(lastTimeline({ timelines }).id, start)}`;
     if (existsSync(join(directory.path, name))) continue;
-    directory.writeFile(name, archive.files.readSegment(database, start, state.endLsn));
+    directory.writeFile(name, archive.files.readSegment(database, start, endLsn));
     await nextTurn();
   }
 }
