@@ -57,6 +57,8 @@ export interface MemberConfig {
   readonly isManaged?: true;
   /** It can go back to former settings. So the start should fail for settings that would only fail later. */
   readonly isTryingSettings?: boolean;
+  /** Its data directory had no member before this start. */
+  readonly isFirstStart?: boolean;
   /** An absolute path. */
   readonly dataDirectory: string;
   /** An absolute path; undefined: inside the data directory. */

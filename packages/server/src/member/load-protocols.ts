@@ -13,6 +13,8 @@ export interface LoadedProtocols {
   readonly capabilities: readonly (readonly [name: string, open: (host: Host) => RunningCapability])[];
   /** The names of the capabilities that are on, and run in workers. */
   readonly inWorkers: readonly string[];
+  /** The names of the capabilities whose data can be removed, also if they are off here. */
+  readonly removable: readonly string[];
   readonly ofNamespaces: NamespaceProtocols;
   readonly WorkerPool: typeof WorkerPool | undefined;
   readonly ObserverLife: typeof ObserverLife | undefined;
@@ -43,6 +45,7 @@ export async function loadProtocols(
   return {
     capabilities: (await Promise.all(loading)).flat(),
     inWorkers,
+    removable: offered.flatMap(({ name, lostByRemoval }) => (lostByRemoval ? name : [])),
     ofNamespaces: protocolsOf(offered),
     WorkerPool: config.workers ? (await import('./workers/worker-pool.ts')).WorkerPool : undefined,
     ObserverLife: config.observe && (await import('./observer-life.ts')).ObserverLife,

@@ -221,12 +221,12 @@ export class ServingMember {
   }
 
   private asMember(host: Host): Protocol[] {
-    const { recovery, transport, restart } = this.parts;
+    const { recovery, transport, restart, protocols } = this.parts;
     const { ports, placer } = this.control;
     const coordinator = recovery.serve({ ports, connectedPeers: () => transport.connectedPeers, restart });
     host.calls.serve(RECOVER_CALLS, () => recoverActions(coordinator));
     host.calls.serve(GROUP_CALLS, async () =>
-      (await import('../services/control/group-calls.ts')).groupActions(host, placer),
+      (await import('../services/control/group-calls.ts')).groupActions(host, placer, protocols.removable),
     );
     host.calls.serve(OBSERVER_CALLS, async () =>
       (await import('../services/health/observer-list.ts')).observerActions(host),

@@ -10,6 +10,7 @@ import type { MemberConfig } from '../host/member-config.ts';
 import { AssembledMember } from './assembled-member.ts';
 import type { FeatureGates } from './config/feature-gates.ts';
 import { refuseOutdated } from './damage.ts';
+import { hasIdentityFile } from './identity-file.ts';
 import { loadProtocols } from './load-protocols.ts';
 import { auditOutput } from './open-audit.ts';
 import { type MemberLife, type RepairHistory, RepairingMember } from './repairing-member.ts';
@@ -27,6 +28,7 @@ export async function startMember(
   tuning: MemberTuning = {},
 ): Promise<RunningMember> {
   const log = recentLog(output);
+  const isFirstStart = !hasIdentityFile(config.dataDirectory);
   const member = new RepairingMember({
     config,
     log,
@@ -34,7 +36,9 @@ export async function startMember(
     startLife: (history) =>
       startLife(
         offered,
-        history.hasStarted ? { ...config, forceNewCluster: false } : config,
+        history.hasStarted
+          ? { ...config, forceNewCluster: false, isTryingSettings: false }
+          : { ...config, isFirstStart },
         log,
         tuning,
         history,

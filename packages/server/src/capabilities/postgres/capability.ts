@@ -33,8 +33,8 @@ export const postgres: Capability<PostgresSettings> = {
     prepare: async (options, endpoints) =>
       (await import('./commands/prepare-dev.ts')).prepareDev(options, endpoints),
   },
+  lostByRemoval: 'all databases and roles of PostgreSQL',
   managed: {
-    isPermanent: true,
     hasOwnSecrets: true,
     flags: (secretFile) => ({ 'postgres-password-file': secretFile }),
     equip: async (settings) => (await import('./commands/install.ts')).equip(settings),

@@ -1,13 +1,13 @@
 /** Replicated PostgreSQL as a member serves it (docs/use/postgres.md, docs/internals/spec/postgres.md). */
 
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
-import { present } from '@synod/coordination/state/present.ts';
+import { type SetupState, setupModule } from '@synod/coordination/setup/setup-module.ts';
+import { groupDirectory } from '../../engine/groups/group-directory.ts';
 import { type GroupLog, remainsQuestion } from '../../engine/groups/groups-api.ts';
 import type { BackupShare, BackupUnderWay } from '../../host/contract/backup.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
@@ -17,6 +17,7 @@ import { secretsQuestion } from '../../host/old-secrets.ts';
 import { ArchiveBackup, REPLAYS_DIRECTORY } from './backup/archive-backup.ts';
 import type { WalArchive } from './log/archive.ts';
 import { openArchive, openArchiveGroup } from './log/archive-group.ts';
+import { diskOfGroup } from './log/database-group.ts';
 import { EMPTY_STATE, foundedDatabase } from './log/log-state.ts';
 import { addPostgresMetrics } from './postgres-metrics.ts';
 import { SqlPorts } from './proxy/client-ports.ts';
@@ -31,9 +32,9 @@ import { PostgresPeers, STREAM_NAME } from './roles/peers.ts';
 import type { RoleParts } from './roles/role-parts.ts';
 import { Supervisor } from './roles/supervisor.ts';
 import { buildFindings } from './server/builds.ts';
-import { findPrograms } from './server/programs.ts';
+import { equip } from './server/equipment.ts';
 import { ServerDirectory } from './server/server-directory.ts';
-import { DRAIN_MS, PRIMARY_WAIT_MS, RETRY_LAST_MS } from './settings/limits.ts';
+import { DRAIN_MS, PRIMARY_WAIT_MS, RETRY_LAST_MS, WATCH_MS } from './settings/limits.ts';
 import { GROUP_NAME, type PostgresSettings, walSizesFor } from './settings/settings.ts';
 import { Changes } from './waiting/changes.ts';
 import type { MessageStream } from './wire/message-stream.ts';
@@ -41,7 +42,7 @@ import { OPENING, readStartup, type StartupRequest } from './wire/messages.ts';
 
 export class Postgres implements RunningCapability {
   private readonly host: BasicHost;
-  private settings: PostgresSettings;
+  private readonly settings: PostgresSettings;
   private readonly listeners: readonly [toPrimary: SqlPorts, toOwnCopy: SqlPorts];
   private readonly peers: PostgresPeers;
   private readonly passwords: PasswordRotation;
@@ -49,8 +50,10 @@ export class Postgres implements RunningCapability {
   private readonly logListeners = new Set<() => void>();
   private readonly stopping = new AbortController();
   private readonly sessions = new Set<ProxiedSession>();
-  /** From `prepare` on. */
-  private files: { readonly home: string; readonly directory: ServerDirectory } | undefined;
+  /** From `serve` on. */
+  private setups: SetupState | undefined;
+  /** Of the group that was opened last. */
+  private lastGroupName: string | undefined;
   /** While the group is open. */
   private running:
     | { readonly group: GroupLog; readonly router: PrimaryRouter; readonly desk: OperatorDesk }
@@ -73,7 +76,6 @@ export class Postgres implements RunningCapability {
         serve: (client, opening) => this.serveClient(client, opening, isForReads),
       });
     this.listeners = [portsFor(settings.listenUrls, false), portsFor(settings.listenReadUrls, true)];
-    host.members.serve(remainsQuestion(GROUP_NAME), (member) => this.remainsAt(member));
     host.members.serve(secretsQuestion('postgres'), (revocation) =>
       this.passwords.oldSecrets(this.running?.router.supervisor, this.sessions, revocation),
     );
@@ -84,29 +86,19 @@ export class Postgres implements RunningCapability {
       });
   }
 
+  /** Only a start that can be taken back fails for PostgreSQL's sake (PG16). */
   async prepare(): Promise<void> {
-    const { host, settings } = this;
-    const home = host.groups.directoryOf(GROUP_NAME);
-    await rm(join(home, REPLAYS_DIRECTORY), { recursive: true, force: true });
-    const database = foundedDatabase(this.openArchive(home)?.state ?? EMPTY_STATE);
-    const programs = await findPrograms(settings, database);
-    const directory = new ServerDirectory(join(home, 'server'), programs);
-    this.files = { home, directory };
-    const { floorBytes } = host.disk.figures(GROUP_NAME);
-    this.settings = { ...settings, parameters: { ...walSizesFor(floorBytes), ...settings.parameters } };
-    await directory.endOrphan();
-    directory.configure(settings.parameters);
-    // The further trials load the libraries, and take the shared memory. They need a database.
-    const isThorough = host.config.isTryingSettings && existsSync(join(directory.data, 'global/pg_control'));
-    for (const trial of ['-Cport', ...(isThorough ? ['-Cshared_memory_size', '--check'] : [])])
-      await directory.run('postgres', [trial, '-D', directory.inside]).catch(({ message }: Error) => {
-        throw new Error(`PostgreSQL does not accept --postgres-settings: ${message}`);
-      });
-    const user =
-      programs.account === undefined
-        ? ''
-        : ` as user ${programs.account.name}, because it does not run as root`;
-    host.log.info(`uses PostgreSQL ${programs.version}${user}`, { directory: programs.directory });
+    const { isTryingSettings = false, isFirstStart } = this.host.config;
+    const archive = this.openArchive();
+    const { home } = this;
+    // A directory that cannot be written takes the group down.
+    await rm(join(home, REPLAYS_DIRECTORY), { recursive: true, force: true }).catch(() => {});
+    const database = foundedDatabase(archive?.state ?? EMPTY_STATE);
+    if (!isTryingSettings && !(isFirstStart && database === undefined)) return;
+    const directory = new ServerDirectory(join(home, 'server'));
+    await equip({ directory, settings: this.settings }, database, isTryingSettings).finally(() =>
+      directory.close(),
+    );
   }
 
   async listen(): Promise<void> {
@@ -124,6 +116,9 @@ export class Postgres implements RunningCapability {
       () => this.sessions.size,
     );
     this.passwords.follow();
+    this.host.follow(setupModule, (state) => {
+      this.setups = state;
+    });
     void this.keepGroupOpen();
   }
 
@@ -144,7 +139,7 @@ export class Postgres implements RunningCapability {
     const parts = {
       groups: this.host.groups,
       running: () => this.running?.router.supervisor.parts,
-      readArchive: () => this.files && this.openArchive(this.files.home),
+      readArchive: () => this.openArchive(),
     };
     return new ArchiveBackup(parts, underWay);
   }
@@ -170,7 +165,6 @@ export class Postgres implements RunningCapability {
     await this.shutDown();
     await this.running?.group.close();
     await this.ended;
-    this.files?.directory.close();
   }
 
   private remainsAt(member: string): string[] {
@@ -187,8 +181,24 @@ export class Postgres implements RunningCapability {
       : this.running.router.supervisor.role;
   }
 
-  private openArchive(home: string): WalArchive | undefined {
-    return openArchive(this.host.groups, home, {
+  private get groupName(): string {
+    return this.host.groups.currentName(GROUP_NAME);
+  }
+
+  private get home(): string {
+    return groupDirectory(this.host.config.dataDirectory, this.groupName);
+  }
+
+  /** After a removal, only `synod enable` asks for a new database, or else a new start with the flags. */
+  private get isRemoved(): boolean {
+    const { groupName, lastGroupName = groupName, host } = this;
+    if (groupName === GROUP_NAME || host.groups.list().some(({ name }) => name === groupName)) return false;
+    if (!host.config.isManaged) return groupName !== lastGroupName;
+    return !this.setups?.setup?.settings['with']?.split(',').includes('postgres');
+  }
+
+  private openArchive(): WalArchive | undefined {
+    return openArchive(this.host.groups, this.home, {
       changed: (isOnlyWal) => this.logChanged(isOnlyWal),
       positionAt: (member) => this.peers.position(member),
     });
@@ -197,18 +207,23 @@ export class Postgres implements RunningCapability {
   /** After a fault, the archive and the journal are read anew. */
   private async keepGroupOpen(): Promise<void> {
     const { signal } = this.stopping;
-    const files = present(this.files, 'a capability is prepared before it serves');
     while (!signal.aborted) {
-      const archive = this.openArchive(files.home);
-      if (archive === undefined) await delay(RETRY_LAST_MS, undefined, { signal }).catch(() => {});
-      else await this.runGroup({ ...files, archive });
+      const { home, isRemoved } = this;
+      const archive = isRemoved ? undefined : this.openArchive();
+      const directory = new ServerDirectory(join(home, 'server'));
+      if (archive !== undefined) await this.runGroup({ home, directory, archive });
+      else await delay(isRemoved ? WATCH_MS : RETRY_LAST_MS, undefined, { signal }).catch(() => {});
+      directory.close();
     }
   }
 
   /** Resolves when the group has closed, and PostgreSQL has ended. */
   private async runGroup(files: Pick<RoleParts, 'home' | 'directory' | 'archive'>): Promise<void> {
-    const { host, changes, settings } = this;
+    const { host, changes, settings, groupName } = this;
     const { archive } = files;
+    if (this.lastGroupName !== groupName)
+      host.members.serve(remainsQuestion(groupName), (member) => this.remainsAt(member));
+    this.lastGroupName = groupName;
     const holds = new VacuumHolds();
     const group = await openArchiveGroup(host.groups, archive, {
       hear: (member, feedback) => holds.hear(member, feedback),
@@ -218,6 +233,7 @@ export class Postgres implements RunningCapability {
     });
     if (group === undefined || group.closing.aborted || this.stopping.signal.aborted)
       return archive.abandon();
+    const { floorBytes } = host.disk.figures(groupName);
     const supervisor = new Supervisor({
       ...files,
       self: memberId(host.service.memberId),
@@ -232,9 +248,9 @@ export class Postgres implements RunningCapability {
       isDrained: () => host.groups.isDrained(host.service.memberId),
       electionTimeoutMs: host.config.electionTimeoutMs,
       log: host.log,
-      disk: host.disk,
+      disk: diskOfGroup(host.disk, groupName),
       stopped: AbortSignal.any([this.stopping.signal, group.closing]),
-      settings,
+      settings: { ...settings, parameters: { ...walSizesFor(floorBytes), ...settings.parameters } },
       changes,
     });
     const router = new PrimaryRouter(supervisor);
@@ -274,7 +290,8 @@ export class Postgres implements RunningCapability {
 
   private async serveClient(client: MessageStream, opening: Buffer, isForReads: boolean): Promise<void> {
     const { stream } = client;
-    const fault = () => this.host.groups.faultOf(GROUP_NAME);
+    if (this.isRemoved) throw new Error('PostgreSQL was removed from this cluster by `synod disable`');
+    const fault = () => this.host.groups.faultOf(this.groupName);
     await this.changes.until(
       () => (this.running ?? fault()) !== undefined || stream.destroyed,
       PRIMARY_WAIT_MS,

@@ -1,4 +1,5 @@
 /** PostgreSQL's group at a witness, which needs none of PostgreSQL's programs. */
+
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,6 +12,7 @@ import { refuseOwnData } from '../../host/contract/witness.ts';
 import type { BasicHost, Protocol } from '../../host/host.ts';
 import type { WalArchive } from './log/archive.ts';
 import { openArchive, openArchiveGroup } from './log/archive-group.ts';
+import { diskOfGroup } from './log/database-group.ts';
 import { hangUp } from './proxy/router.ts';
 import { type PostgresPeerRequest, PostgresPeers, STREAM_NAME } from './roles/peers.ts';
 import { Witness } from './roles/witness.ts';
@@ -36,7 +38,8 @@ export class PostgresWitness implements Protocol {
   }
 
   async prepare(): Promise<void> {
-    const directory = join(groupDirectory(this.host.config.dataDirectory, GROUP_NAME), 'server');
+    const { config, groups } = this.host;
+    const directory = join(groupDirectory(config.dataDirectory, groups.currentName(GROUP_NAME)), 'server');
     if (existsSync(directory)) refuseOwnData('a PostgreSQL server', directory);
   }
 
@@ -57,10 +60,14 @@ export class PostgresWitness implements Protocol {
     const { groups } = this.host;
     const { signal } = this.stopping;
     while ((await groups.untilFounded(GROUP_NAME)) && !signal.aborted) {
-      const archive = openArchive(groups, groups.directoryOf(GROUP_NAME), {
-        changed() {},
-        positionAt: (member) => this.peers.position(member),
-      });
+      const archive = openArchive(
+        groups,
+        groupDirectory(this.host.config.dataDirectory, groups.currentName(GROUP_NAME)),
+        {
+          changed() {},
+          positionAt: (member) => this.peers.position(member),
+        },
+      );
       if (archive === undefined) await delay(RETRY_LAST_MS, undefined, { signal }).catch(() => {});
       else await this.runGroup(archive);
     }
@@ -83,7 +90,7 @@ export class PostgresWitness implements Protocol {
       changes,
       stopped,
       reaches: (member) => host.reaches(member),
-      disk: host.disk,
+      disk: diskOfGroup(host.disk, host.groups.currentName(GROUP_NAME)),
       log: host.log,
     });
     this.running = { group, witness };

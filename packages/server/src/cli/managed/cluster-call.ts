@@ -18,6 +18,8 @@ export const POLL_MS = 300;
 /** How long to wait for the next member. */
 export const STANDSTILL_MS_MAX = 90_000;
 
+export class NotManaged extends CommandFailure {}
+
 export async function callCluster<Action extends keyof Actions>(
   context: OwnContext,
   action: Action,
@@ -27,7 +29,7 @@ export async function callCluster<Action extends keyof Actions>(
     return await callService(context, CLUSTER_CALLS, action, input);
   } catch (error) {
     if (!(error instanceof CallFailure && error.status.code === STATUS.unimplemented)) throw error;
-    throw new CommandFailure(
+    throw new NotManaged(
       EXIT_FAILED,
       'this command needs a cluster that `synod init` made. Members of `synod start` take flags instead: see docs/operate/cluster.md',
     );
@@ -38,7 +40,11 @@ export async function callCluster<Action extends keyof Actions>(
 export async function changeCluster(
   context: Context,
   action: 'set' | 'enable' | 'disable' | 'rotateAuthority' | 'retireAuthority',
-  input: { readonly names?: readonly string[]; readonly values?: readonly string[] },
+  input: {
+    readonly names?: readonly string[];
+    readonly values?: readonly string[];
+    readonly deletesData?: boolean;
+  },
   done: string,
 ): Promise<number> {
   const { terminal } = context;

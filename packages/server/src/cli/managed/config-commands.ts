@@ -1,10 +1,19 @@
 /** `synod config`, `enable`, `disable` and `authority`: what all members of a managed cluster share. */
+import { GROUP_CALLS } from '../../services/control/declared-calls.ts';
 import { clientCommand } from '../../terminal/commands/client-command.ts';
 import { badArguments } from '../../terminal/commands/command-failure.ts';
-import { columns, firstWord, type OwnContext, report } from '../../terminal/commands/own-commands.ts';
-import { callCluster, changeCluster } from './cluster-call.ts';
+import { booleanFlag } from '../../terminal/commands/flags.ts';
+import {
+  callService,
+  columns,
+  firstWord,
+  type OwnContext,
+  report,
+} from '../../terminal/commands/own-commands.ts';
+import { callCluster, changeCluster, NotManaged } from './cluster-call.ts';
 
 const NO_WORDS = { min: 0, max: 0 };
+const SOURCE_AGAIN = 'Source admin.env again for its variables';
 const RESTARTS = 'The members restart within their processes, one at a time. The command waits for them.';
 
 export const configList = clientCommand({
@@ -55,8 +64,46 @@ export const configUnset = clientCommand({
     ),
 });
 
-export const enable = switchCommand('enable', 'on');
-export const disable = switchCommand('disable', 'off');
+export const enable = clientCommand({
+  usage: '<capability>...',
+  description: RESTARTS,
+  flags: {},
+  examples: ['synod enable queues'],
+  run: (context) =>
+    changeCluster(context, 'enable', namesIn(context, 'a capability'), `It is on. ${SOURCE_AGAIN}`),
+});
+
+export const disable = clientCommand({
+  usage: '<capability>... [options]',
+  description: RESTARTS,
+  flags: { 'delete-data': booleanFlag('confirm the loss, for a capability whose data is deleted with it') },
+  examples: ['synod disable queues'],
+  async run(context) {
+    const { names } = namesIn(context, 'a capability');
+    const { CAPABILITIES } = await import('../../capabilities/list.ts');
+    const losses = CAPABILITIES.flatMap(
+      ({ name, lostByRemoval }) => (names.includes(name) && lostByRemoval) || [],
+    );
+    const deletesData = context.flags['delete-data'];
+    if (losses.length > 0 && !deletesData)
+      throw badArguments(
+        `nothing was changed, because this deletes ${losses.join(' and ')} at every member, for good. Take a backup, and add --delete-data`,
+      );
+    if (losses.length < names.length && deletesData)
+      throw badArguments(
+        '--delete-data is only for a capability that asks for it. Disable the others without it',
+      );
+    try {
+      return await changeCluster(context, 'disable', { names, deletesData }, `It is off. ${SOURCE_AGAIN}`);
+    } catch (error) {
+      if (!(error instanceof NotManaged && deletesData)) throw error;
+      for (const name of names) await callService(context, GROUP_CALLS, 'remove', { name });
+      return report(context, { removed: names }, [
+        'The members delete its data. Take its flags from every member: if most members start with them again, it begins empty',
+      ]);
+    }
+  },
+});
 
 export const authorityList = clientCommand({
   usage: '',
@@ -108,22 +155,6 @@ export const authorityRetire = clientCommand({
     );
   },
 });
-
-function switchCommand(action: 'enable' | 'disable', state: string) {
-  return clientCommand({
-    usage: '<capability>...',
-    description: RESTARTS,
-    flags: {},
-    examples: [`synod ${action} queues`],
-    run: (context) =>
-      changeCluster(
-        context,
-        action,
-        namesIn(context, 'a capability'),
-        `It is ${state}. Source admin.env again for its variables`,
-      ),
-  });
-}
 
 function namesIn(context: OwnContext, what: string): { names: string[] } {
   firstWord(context, `the name of ${what}`, { max: Number.POSITIVE_INFINITY });

@@ -142,7 +142,7 @@ async function checkMachine(home: MemberHome, line: ManagedLine): Promise<Member
     ...config.listenClientUrls,
     ...(config.listenExtraUrls ?? []),
   ]).catch(({ message }: Error) => refuse(`${message} --base-port moves all ports of a member.`));
-  await equipMachine(CAPABILITIES, config);
+  if (home.record.restoredFrom === undefined) await equipMachine(CAPABILITIES, config);
   return config;
 }
 

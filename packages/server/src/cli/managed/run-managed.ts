@@ -97,7 +97,10 @@ async function prepare(
   if (namespacePortOffset !== undefined) home.record = { ...home.record, namespacePortOffset };
   const config = managedConfig(home, settings, line, warn);
   for (const { problem, remedy } of conflictsOf(line.flags, settings)) warn(`${problem} ${remedy}`);
-  await equipMachine(CAPABILITIES, config);
+  const equipping = equipMachine(CAPABILITIES, config);
+  if (home.record.isFounding && home.record.restoredFrom === undefined) await equipping;
+  // A member with data serves what it can. The capability reports what it lacks, and picks it up later.
+  else equipping.catch(({ message }: Error) => sayOnStderr(`synod ${command}: ${message}`));
   return { line, home, config };
 }
 

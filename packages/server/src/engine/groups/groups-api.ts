@@ -37,7 +37,9 @@ export interface Groups {
   isDrained(member: string): boolean;
   /** Resolves to whether this member has the group open, and a quorum has confirmed that its copy is current. */
   catchUp(name: string): Promise<boolean>;
-  /** For a witness, which founds no group by itself. Resolves when the cluster has the group, or to false when the member stops. */
+  /** The name of a group that can be removed. No name is used twice (H5), so `NAME-2` follows `NAME`, and so on. */
+  currentName(firstName: string): string;
+  /** For a witness, which founds no group by itself. Resolves when the cluster has the group of `currentName`, or to false when the member stops. */
   untilFounded(name: string): Promise<boolean>;
   /** Closes a group because of a fault outside its log, and reports the reason until the group is open again. */
   takeDown(name: string, reason: string): void;

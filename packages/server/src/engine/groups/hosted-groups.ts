@@ -153,9 +153,16 @@ export class HostedGroups implements Groups, CopyKeeper {
     if (replica !== undefined && member !== undefined) tryWrite(member);
   }
 
+  currentName(firstName: string): string {
+    const records = this.around.cluster.machine.state(groupsModule);
+    let name = firstName;
+    for (let count = 2; records.isDropped(name); count++) name = `${firstName}-${count}`;
+    return name;
+  }
+
   async untilFounded(name: string): Promise<boolean> {
     const { signal } = this.closing;
-    while (!signal.aborted && this.recordOf(name) === undefined)
+    while (!signal.aborted && this.recordOf(this.currentName(name)) === undefined)
       await delay(FOUNDED_POLL_MS, undefined, { signal }).catch(() => {});
     return !signal.aborted;
   }
@@ -308,6 +315,13 @@ export class HostedGroups implements Groups, CopyKeeper {
     for (const [name, copy] of this.placed) {
       copy.review();
       if (copy.isOver) this.placed.delete(name);
+    }
+    const records = this.around.cluster.machine.state(groupsModule);
+    for (const name of this.names) {
+      if (this.placed.has(name) || !records.isDropped(name)) continue;
+      const forget = () => this.groups.delete(name);
+      this.faults.delete(name);
+      this.groups.get(name)?.close().then(forget, forget);
     }
   }
 

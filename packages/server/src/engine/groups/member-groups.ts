@@ -1,6 +1,7 @@
 /** The groups of a whole member, in its own process and in its workers. */
 
 import { existsSync, lstatSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { groupNumber, groupPrefix, type MemberId } from '@synod/consensus';
 import { type GroupRecord, groupsModule } from '@synod/coordination';
@@ -20,6 +21,7 @@ export interface CopyKeeper extends MemberCopies {
 }
 
 const SWEEP_MS = 1_000;
+const WHOLLY = { recursive: true, force: true, maxRetries: 10 };
 
 export class MemberGroups implements MemberCopies {
   private readonly around: GroupSurroundings;
@@ -80,14 +82,16 @@ export class MemberGroups implements MemberCopies {
       const group = record.name;
       if (this.deleted.has(group) || this.keeperOf(group) !== undefined) continue;
       this.deleted.add(group);
-      try {
-        if (deleteGroup(this.around, record)) log.info('deleted the files of a dropped group', { group });
-      } catch (error) {
-        log.warn('the files of a dropped group stay until the next start', {
-          group,
-          error: (error as Error).message,
-        });
-      }
+      deleteGroup(this.around, record).then(
+        (hadFiles) => {
+          if (!hadFiles) return;
+          log.info('deleted the files of a dropped group', { group });
+          // A program that is just ending may have written more.
+          this.deleted.delete(group);
+        },
+        ({ message }: Error) =>
+          log.warn('the files of a dropped group stay until the next start', { group, error: message }),
+      );
     }
   }
 
@@ -100,10 +104,10 @@ export class MemberGroups implements MemberCopies {
  * Deletes the files of a dropped group. Each step may be interrupted, and is then taken again. The directory goes last, because it
  * shows the work to be done. @returns whether there was any
  */
-function deleteGroup(
+async function deleteGroup(
   { dataDirectory, journalDirectory }: Pick<GroupSurroundings, 'dataDirectory' | 'journalDirectory'>,
   { name, number }: GroupRecord,
-): boolean {
+): Promise<boolean> {
   const directory = groupDirectory(dataDirectory, name);
   if (!existsSync(directory)) return false;
   const prefix = groupPrefix(groupNumber(number));
@@ -111,9 +115,9 @@ function deleteGroup(
   for (const file of journal) rmSync(join(journalDirectory, file));
   syncNames(journalDirectory);
   const files = readdirSync(directory).filter((file) => !isForeign(file));
-  for (const file of files) rmSync(join(directory, file), { recursive: true });
+  for (const file of files) await rm(join(directory, file), WHOLLY);
   // The operator's link or mount stays.
   if (lstatSync(directory).isDirectory() && statSync(directory).dev === statSync(dirname(directory)).dev)
-    rmSync(directory, { recursive: true });
+    await rm(directory, WHOLLY);
   return journal.length + files.length > 0;
 }

@@ -76,6 +76,8 @@ interface CapabilityOn<OwnHost, Settings> {
   load(settings: Settings): Promise<(host: OwnHost) => RunningCapability>;
   /** It serves its clients in a thread of its own, which gets a share of the member's memory (`memoryOfThread`). */
   readonly hasOwnThread?: true;
+  /** All its data is in the group of its name, which `synod disable` deletes. This says what is lost. See `Groups.currentName`. */
+  readonly lostByRemoval?: string;
   /** All its data is in group 0. */
   readonly isServedByObservers?: true;
   /** In the place of `load`, for a capability that is off at a witness and has a group in which the witness must vote. */

@@ -23,6 +23,7 @@ import type { Host } from '../../host/host.ts';
 import { answered, type OwnCall, OwnCallError } from '../../host/own-calls.ts';
 import { read } from '../../host/service-calls.ts';
 import { addAccessKey } from '../../services/access-keys/access-key-calls.ts';
+import { removalOf } from '../../services/control/group-calls.ts';
 import { observersText } from '../../services/health/observer-findings.ts';
 import { listObservers } from '../../services/health/observer-list.ts';
 import { pinOf } from '../../services/joining/join-token.ts';
@@ -74,15 +75,13 @@ export function clusterActions(parts: ClusterParts) {
       const setup = answered(await read(host.service, setupModule, false, (state) => state.setup!));
       return await act({ ...parts, caller, setup }, input);
     };
-  const switching = (isOn: boolean) =>
-    withSetup((call, { names }: SettingNames) =>
-      changeSettings(call, switched(call.capabilities, call.setup.settings, names, isOn)),
-    );
   return {
     show: withSetup(show),
     set: withSetup(set),
-    enable: switching(true),
-    disable: switching(false),
+    enable: withSetup((call, { names }: SettingNames) =>
+      changeSettings(call, switched(call.capabilities, call.setup.settings, names, true)),
+    ),
+    disable: withSetup(disable),
     rotateAuthority: withSetup(rotateAuthority),
     retireAuthority: withSetup(retireAuthority),
     createToken({ role: text, grants, ttlMs }: TokenWanted, { caller }: OwnCall) {
@@ -125,6 +124,22 @@ function set(
     refuse('autopilot needs this release at every member. Finish the upgrade, and try again');
   const all = Object.entries({ ...call.setup.settings, ...Object.fromEntries(pairs) });
   return changeSettings(call, Object.fromEntries(all.filter(([, text]) => text !== '')));
+}
+
+/** The setting changes first, so that no member founds the next group. A repetition finishes an interrupted call. */
+async function disable(
+  call: ClusterCall,
+  { names, deletesData }: SettingNames & { readonly deletesData?: boolean },
+): Promise<{ version: number }> {
+  const settings = switched(call.capabilities, call.setup.settings, names, false);
+  const removals = call.capabilities.flatMap(({ name, lostByRemoval }) => {
+    if (lostByRemoval === undefined || !names.includes(name)) return [];
+    if (deletesData !== true) refuse(`this would delete ${lostByRemoval}. Confirm it with --delete-data`);
+    return removalOf(call.host, name, call.caller);
+  });
+  const changed = await changeSettings(call, settings);
+  for (const remove of removals) await remove();
+  return changed;
 }
 
 async function changeSettings(call: ClusterCall, settings: ClusterSettings): Promise<{ version: number }> {

@@ -15,7 +15,7 @@ export const CLUSTER_CALLS = ownService<ReturnType<typeof clusterActions>>({
     show: READ,
     set: { ...SWITCH, needs: { names: 'texts', values: 'texts' } },
     enable: SWITCH,
-    disable: SWITCH,
+    disable: { ...SWITCH, audit: ['names', 'deletesData'] },
     rotateAuthority: CHANGE,
     retireAuthority: CHANGE,
     createToken: {

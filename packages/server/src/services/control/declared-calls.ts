@@ -16,6 +16,7 @@ export const GROUP_CALLS = ownService<ReturnType<typeof groupActions>>({
     // A list is most needed when there is no leader.
     list: { access: 'user', quorumRound: 'withLeader', audit: 'none' },
     set: { ...CHANGE, needs: { name: 'text' }, audit: ['name', 'copies'] },
+    remove: { ...CHANGE, needs: { name: 'text' }, audit: ['name'], isRepeatable: false },
     drain: { ...CHANGE, needs: { member: 'text' }, audit: ['member', 'undo'] },
   },
 });

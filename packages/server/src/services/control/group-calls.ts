@@ -22,7 +22,10 @@ export interface DrainWanted {
   readonly undo?: boolean;
 }
 
-export function groupActions(host: Host, placer: Placer) {
+/** Members of an earlier release would keep a removed group open. */
+const REMOVAL_VERSION = 10;
+
+export function groupActions(host: Host, placer: Placer, removable: readonly string[]) {
   const changing =
     <Input>(commandOf: (view: GroupsView, input: Input) => PlacementCommand) =>
     async (input: Input, { caller }: OwnCall) => {
@@ -34,6 +37,26 @@ export function groupActions(host: Host, placer: Placer) {
     list: (_: object) => listGroups(host, placer),
     set: changing(settingOf),
     drain: changing(drainOf),
+    async remove({ name }: { readonly name: string }, { caller }: OwnCall) {
+      if (!removable.includes(name))
+        throw new OwnCallError(STATUS.notFound, `only the data of ${listText(removable)} can be removed`);
+      await removalOf(host, name, caller)();
+      return {};
+    },
+  };
+}
+
+/** Checks that a capability's group can be removed. The returned function deletes it at all members, if there is one. */
+export function removalOf(host: Host, capability: string, caller: OwnCall['caller']): () => Promise<void> {
+  if (host.clusterVersion() < REMOVAL_VERSION)
+    throw new OwnCallError(
+      STATUS.failedPrecondition,
+      `${capability} can be removed when every member has run this release. Start or upgrade the others`,
+    );
+  const name = host.groups.currentName(capability);
+  return async () => {
+    if (host.groups.list().some((group) => group.name === name))
+      await change(host, () => ({ module: 'placements', kind: 'drop', name }), caller);
   };
 }
 

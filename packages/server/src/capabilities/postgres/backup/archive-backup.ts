@@ -45,28 +45,30 @@ const USUAL_COMPRESSION = 3;
 export class ArchiveBackup implements BackupShare {
   private readonly parts: ArchiveBackupParts;
   private readonly underWay: BackupUnderWay;
+  private readonly group: string;
   private hasQuorum = true;
   private stored: WalArchive | undefined;
 
   constructor(parts: ArchiveBackupParts, underWay: BackupUnderWay) {
     this.parts = parts;
     this.underWay = underWay;
+    this.group = parts.groups.currentName(GROUP_NAME);
   }
 
   groups(): string[] {
-    return this.archive === undefined ? [] : [GROUP_NAME];
+    return this.archive === undefined ? [] : [this.group];
   }
 
   async prepare(): Promise<string[]> {
     const { groups } = this.parts;
     const running = this.parts.running();
     const isUp =
-      groups.list().some(({ name }) => name === GROUP_NAME) && groups.faultOf(GROUP_NAME) === undefined;
+      groups.list().some(({ name }) => name === this.group) && groups.faultOf(this.group) === undefined;
     if (running === undefined && isUp && this.underWay.takesStored) this.stored = this.parts.readArchive();
     this.hasQuorum = running === undefined ? this.stored === undefined : await catchUpPatiently(running);
     if (this.hasQuorum) return [];
     if (this.archive !== undefined && !foundedDatabase(this.archive.state)) await this.replayJournal();
-    return [GROUP_NAME];
+    return [this.group];
   }
 
   obstacle(): string | undefined {
@@ -90,7 +92,7 @@ export class ArchiveBackup implements BackupShare {
     this.underWay.ended.addEventListener('abort', archive.pin());
     const state = { ...content.state, database: { ...database, initialPassword: undefined } };
     // After a start without a quorum, much WAL may be only in the journal.
-    const later = (this.hasQuorum ? [] : this.parts.groups.entriesAfter(GROUP_NAME, appliedIndex)) ?? [];
+    const later = (this.hasQuorum ? [] : this.parts.groups.entriesAfter(this.group, appliedIndex)) ?? [];
     const fromLsn = segmentStart(base.startLsn);
     return [
       {
@@ -121,11 +123,11 @@ export class ArchiveBackup implements BackupShare {
     const { groups } = this.parts;
     const { ended } = this.underWay;
     ended.throwIfAborted();
-    const directory = join(groups.directoryOf(GROUP_NAME), REPLAYS_DIRECTORY, randomUUID());
+    const directory = join(groups.directoryOf(this.group), REPLAYS_DIRECTORY, randomUUID());
     let failure: Error | undefined;
     const archive = new WalArchive(directory, { changed() {}, failed: (error) => (failure = error) });
     ended.addEventListener('abort', () => rm(directory, { recursive: true, force: true }).catch(() => {}));
-    archive.apply(groups.entriesAfter(GROUP_NAME, 0) ?? []);
+    archive.apply(groups.entriesAfter(this.group, 0) ?? []);
     await archive.files.written();
     if (failure !== undefined) throw failure;
     this.stored = archive;

@@ -1,11 +1,12 @@
 /** What `synod dev --with postgres` does before it starts its members. */
+
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDirectory, writeWhole } from '@synod/network/files/durable-files.ts';
-import { groupDirectory } from '../../../engine/groups/group-directory.ts';
+import { newestHome } from '../log/database-group.ts';
 import { installedPrograms } from '../server/programs.ts';
-import { BUNDLED, GROUP_NAME } from '../settings/settings.ts';
+import { BUNDLED } from '../settings/settings.ts';
 import { devHostsFile, devPasswordFile } from './dev-password.ts';
 import { installBundle } from './install.ts';
 
@@ -25,7 +26,7 @@ export async function prepareDev(
 
 /** Whether the machine has a PostgreSQL, and of the right version if the cluster has data. */
 async function isInstalledFor(dataDir: string): Promise<boolean> {
-  const path = join(groupDirectory(join(dataDir, 'm1'), GROUP_NAME), 'server', 'data', 'PG_VERSION');
+  const path = join(newestHome(join(dataDir, 'm1')), 'server', 'data', 'PG_VERSION');
   const needed = existsSync(path) ? Number(readFileSync(path, 'utf8')) : undefined;
   return (await installedPrograms()).some(({ major }) => major === (needed ?? major));
 }

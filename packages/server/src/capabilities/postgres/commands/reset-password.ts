@@ -1,11 +1,11 @@
 /** `synod postgres reset-password`: whoever may read the primary's data directory may also use its server's socket. */
+
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { groupDirectory } from '../../../engine/groups/group-directory.ts';
+import { newestHome } from '../log/database-group.ts';
 import { SOCKET } from '../server/server-directory.ts';
 import { MEMBER_SESSION } from '../server/server-process.ts';
-import { GROUP_NAME } from '../settings/settings.ts';
 import { OPENING } from '../wire/messages.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
 
@@ -28,6 +28,6 @@ export async function resetPassword({ dataDir }: { readonly dataDir: string }): 
 
 async function connectIn(dataDir: string): Promise<SqlConnection> {
   // The whole path may be too long for a socket.
-  process.chdir(join(groupDirectory(dataDir, GROUP_NAME), 'server', 'run'));
+  process.chdir(join(newestHome(dataDir), 'server', 'run'));
   return await SqlConnection.open(connect(SOCKET), { version: OPENING.version3, parameters: MEMBER_SESSION });
 }

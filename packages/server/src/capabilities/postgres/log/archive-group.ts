@@ -1,8 +1,7 @@
 /** Opens PostgreSQL's group with its archive, in the same way at a member with a server and at a witness. */
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { GroupLog, GroupLogOptions, Groups } from '../../../engine/groups/groups-api.ts';
 import { LOG_TRIMMING, SLOW_DISK_MS, THRIFTY_INTERVAL_MS } from '../settings/limits.ts';
-import { GROUP_NAME } from '../settings/settings.ts';
 import { type ArchiveEvents, WalArchive } from './archive.ts';
 import { archiveBytes } from './archive-image.ts';
 
@@ -14,7 +13,7 @@ export function openArchive(
 ): WalArchive | undefined {
   const fail = (verb: string, { message }: Error): void =>
     groups.takeDown(
-      GROUP_NAME,
+      basename(home),
       `PostgreSQL's archive in ${home} cannot be ${verb} (${message}). Free space or repair the disk`,
     );
   try {
@@ -32,7 +31,7 @@ export function openArchiveGroup(
 ): Promise<GroupLog | undefined> {
   return groups.openLog({
     ...listeners,
-    name: GROUP_NAME,
+    name: basename(dirname(archive.files.directory)),
     machine: archive,
     stateBytes: () => archiveBytes(archive.content),
     trimming: LOG_TRIMMING,

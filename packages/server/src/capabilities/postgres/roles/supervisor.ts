@@ -11,6 +11,7 @@ import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
 import { StandbyFeed } from '../replication/feed.ts';
 import { catchUp, Reign, stretched } from '../replication/reign.ts';
 import { unpackBaseCopy } from '../server/base-copy.ts';
+import { untilEquipped } from '../server/equipment.ts';
 import type { ServerProcess } from '../server/server-process.ts';
 import {
   FIRST_PRIMARY_WAIT_MS,
@@ -106,7 +107,7 @@ export class Supervisor {
     return {
       role: stall === undefined ? role : 'waiting',
       version,
-      build: { features, extras },
+      build: version === '' ? undefined : { features, extras },
       isFit: role === 'standby' && isClose && isWilling && problem === undefined && !parts.links.isCutOff,
       isStopping,
       isHandingOver: role === 'primary' && this.successor !== undefined,
@@ -211,6 +212,8 @@ export class Supervisor {
 
   private async keepRunning(): Promise<void> {
     const { stopped, log, directory } = this.parts;
+    const equip = (): Promise<void> => untilEquipped(this.parts, (problem) => (this.problem = problem));
+    await equip();
     while (!stopped.aborted && !this.isStopping) {
       try {
         if (this.failures >= FAILURES_BEFORE_REBUILD) await directory.distrust();
@@ -223,6 +226,7 @@ export class Supervisor {
         await delay(Math.min(RETRY_FIRST_MS * 2 ** this.failures++, RETRY_LAST_MS), undefined, {
           signal: stopped,
         }).catch(() => {});
+        await equip();
       }
     }
     await this.disk.copying;

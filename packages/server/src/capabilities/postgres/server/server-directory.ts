@@ -30,6 +30,7 @@ import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
 import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { DEFAULT_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
+import { inTime } from '../waiting/changes.ts';
 import { type DatabaseNeeds, misfitOf } from './builds.ts';
 import { pageCacheOf } from './linux-facts.ts';
 import { findPrograms, type PostgresPrograms, type ProgramChoice } from './programs.ts';
@@ -53,22 +54,37 @@ export interface PrimaryMark extends WalTimeline {
 export class ServerDirectory {
   readonly path: string;
   readonly data: string;
-  programs: PostgresPrograms;
+  programs: PostgresPrograms = {
+    directory: '',
+    version: '',
+    major: 0,
+    account: undefined,
+    features: [],
+    extras: [],
+  };
   /** The directory as the server names it. */
   readonly inside: string;
-  private readonly shortPath: string;
-  private readonly descriptor: number;
+  private shortPath = '';
+  private descriptor: number | undefined;
 
-  constructor(path: string, programs: PostgresPrograms) {
-    if (!HAS_DESCRIPTOR_PATHS && Buffer.byteLength(join(path, 'run', SOCKET)) > SOCKET_PATH_BYTES_MAX)
-      throw new Error(`${path} is too long for PostgreSQL's socket. Choose a shorter --data-dir`);
+  /** Without programs it touches no file, and can be used only after `open`. */
+  constructor(path: string, programs?: PostgresPrograms) {
     this.path = path;
     this.data = join(path, 'data');
+    this.inside = HAS_DESCRIPTOR_PATHS ? '/proc/self/fd/3' : path;
+    if (programs !== undefined) this.open(programs);
+  }
+
+  /** Only while no server runs. @throws Error */
+  open(programs: PostgresPrograms): void {
+    const { path } = this;
+    if (!HAS_DESCRIPTOR_PATHS && Buffer.byteLength(join(path, 'run', SOCKET)) > SOCKET_PATH_BYTES_MAX)
+      throw new Error(`${path} is too long for PostgreSQL's socket. Choose a shorter --data-dir`);
+    this.close();
     this.programs = programs;
     this.makeDirectory(join(path, 'run'));
     chmodSync(path, 0o755);
     this.descriptor = openSync(path, 'r');
-    this.inside = HAS_DESCRIPTOR_PATHS ? '/proc/self/fd/3' : path;
     this.shortPath = HAS_DESCRIPTOR_PATHS ? `/proc/self/fd/${this.descriptor}` : path;
   }
 
@@ -195,7 +211,7 @@ export class ServerDirectory {
         LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'],
         ...variables,
       },
-      stdio: ['ignore', 'ignore', 'pipe', this.descriptor],
+      stdio: ['ignore', 'ignore', 'pipe', this.descriptor ?? 'ignore'],
       detached: true,
       uid: account?.uid,
       gid: account?.gid,
@@ -203,9 +219,16 @@ export class ServerDirectory {
   }
 
   /** Runs a program to its end. Rejects with what it has printed. */
-  async run(program: string, args: readonly string[], variables?: NodeJS.ProcessEnv): Promise<void> {
+  async run(
+    program: string,
+    args: readonly string[],
+    variables?: NodeJS.ProcessEnv,
+    timeoutMs?: number,
+  ): Promise<void> {
     const child = this.spawn(program, args, variables);
-    const [printed, [code]] = await Promise.all([child.stderr?.toArray() ?? [], once(child, 'close')]);
+    const ended = Promise.all([child.stderr?.toArray() ?? [], once(child, 'close')]);
+    if (timeoutMs !== undefined) await inTime(ended, timeoutMs, program).finally(() => child.kill('SIGKILL'));
+    const [printed, [code]] = await ended;
     if (code !== 0) throw new Error(`${program} failed: ${printed.join('').trim().replace(/\s+/g, ' ')}`);
   }
 
@@ -234,7 +257,8 @@ export class ServerDirectory {
   }
 
   close(): void {
-    closeSync(this.descriptor);
+    if (this.descriptor !== undefined) closeSync(this.descriptor);
+    this.descriptor = undefined;
   }
 }
 

@@ -1,0 +1,79 @@
+/** Finds out whether this machine can run PostgreSQL: its programs, its directory and its settings (PG16). */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { foundedDatabase } from '../log/log-state.ts';
+import type { RoleParts } from '../roles/role-parts.ts';
+import { STALL_MS, WATCH_MS } from '../settings/limits.ts';
+import { inTime } from '../waiting/changes.ts';
+import { type DatabaseNeeds, misfitOf } from './builds.ts';
+import { findPrograms } from './programs.ts';
+
+/** How often a member that cannot run PostgreSQL tries again. */
+const EQUIP_AGAIN_MS = 3_000;
+
+/** Resolves when PostgreSQL can run, or the group closes. It leaves the server's files alone, because they are not to blame. */
+export async function untilEquipped(
+  parts: RoleParts,
+  tell: (problem: string | undefined) => void,
+): Promise<void> {
+  const { archive, changes, directory, log, stopped } = parts;
+  const before = directory.programs;
+  let problem: string | undefined;
+  while (!stopped.aborted) {
+    const attempt = equip(parts, foundedDatabase(archive.state), false).then(
+      () => true,
+      (error: Error) => error,
+    );
+    let outcome: unknown;
+    // A program that hangs must not keep the member from stopping.
+    while (!outcome && !stopped.aborted) outcome = await Promise.race([attempt, changes.next(WATCH_MS)]);
+    if (!(outcome instanceof Error)) break;
+    // PostgreSQL's own messages have a time and a process id.
+    if (outcome.message.replace(/\d/g, '') !== problem?.replace(/\d/g, ''))
+      log.error(`runs no PostgreSQL, and keeps trying: ${outcome.message}`);
+    problem = outcome.message;
+    tell(problem);
+    await delay(EQUIP_AGAIN_MS, undefined, { signal: stopped }).catch(() => {});
+  }
+  if (problem !== undefined) tell(undefined);
+  const { version, account, directory: place } = directory.programs;
+  const user = account === undefined ? '' : ` as user ${account.name}, because it does not run as root`;
+  if (directory.programs !== before) log.info(`uses PostgreSQL ${version}${user}`, { directory: place });
+}
+
+/**
+ * Only while no server runs. Rejects with the cause and the remedy.
+ * @param isThorough also loads the libraries and takes the shared memory, if there is a database
+ */
+export async function equip(
+  { directory, settings }: Pick<RoleParts, 'directory' | 'settings'>,
+  database: DatabaseNeeds | undefined,
+  isThorough: boolean,
+): Promise<void> {
+  const known = directory.programs;
+  const isKept =
+    known.major > 0 && !misfitOf(database, known) && existsSync(join(known.directory, 'postgres'));
+  const programs = isKept
+    ? known
+    : await inTime(findPrograms(settings, database), 2 * STALL_MS, 'reading the programs of --postgres-bin');
+  try {
+    directory.open(programs);
+    await directory.endOrphan();
+    directory.configure(settings.parameters);
+  } catch (error) {
+    if (!('code' in (error as Error))) throw error;
+    throw new Error(
+      `${directory.path} cannot be used (${(error as Error).message}). Repair it, or remove it: the member builds it again`,
+    );
+  }
+  const hasFiles = existsSync(join(directory.data, 'global/pg_control'));
+  for (const trial of ['-Cport', ...(isThorough && hasFiles ? ['-Cshared_memory_size', '--check'] : [])])
+    await directory
+      .run('postgres', [trial, '-D', directory.inside], {}, STALL_MS)
+      .catch(({ message }: Error) => {
+        throw new Error(
+          `PostgreSQL does not accept --postgres-settings: ${message}. Correct them, or repair ${programs.directory}`,
+        );
+      });
+}
