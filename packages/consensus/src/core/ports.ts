@@ -143,9 +143,19 @@ export type AnyStateMachine = StateMachine | AsyncStateMachine;
 
 /** Images that leave out what their receiver has. `beginRestore` takes them too. */
 export interface PartialImages {
-  /** Finds out what a member holds durably. Calls back with what replaces `capture` for it, or with undefined. */
-  plan(member: MemberId, done: (capture: (() => StateImage) | undefined) => void): void;
-  /** Whether this state has what the image with this first piece leaves out. If not, the snapshot is refused. */
+  /**
+   * Finds out what a member holds durably. Calls back with what replaces `capture` for it, or with undefined. It may take
+   * as long as `isWanted` holds.
+   */
+  plan(
+    member: MemberId,
+    done: (capture: (() => StateImage) | undefined) => void,
+    isWanted: () => boolean,
+  ): void;
+  /**
+   * Whether this state has what the image with this first piece leaves out. If not, the snapshot is refused. It is asked
+   * again in the turn in which the core gets the snapshot.
+   */
   fits(firstPiece: Uint8Array): boolean;
 }
 

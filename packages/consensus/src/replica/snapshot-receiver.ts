@@ -36,6 +36,8 @@ interface Arrival {
   /** Value of `taken` when another member last offered a file. */
   takenAtRivalOffer: number;
   readonly startedMs: number;
+  /** Of the image, once it is verified. Only for a machine with partial images. */
+  firstPiece?: Uint8Array;
 }
 
 export interface ReceptionFacts {
@@ -69,7 +71,7 @@ export class SnapshotReceiver {
   private readonly ports: SnapshotReceiverPorts;
   private arrival: Arrival | undefined;
   /** The last completed file, in case its acknowledgement was lost. */
-  private installed: Pick<Arrival, 'from' | 'file' | 'index'> | undefined;
+  private installed: Pick<Arrival, 'from' | 'file' | 'index' | 'firstPiece'> | undefined;
   private stopped = false;
 
   constructor(ports: SnapshotReceiverPorts) {
@@ -99,7 +101,7 @@ export class SnapshotReceiver {
     // An observer that starts from an old copy of its disk numbers its files as before.
     const isOffered = (known: typeof this.installed): boolean =>
       known?.from === from && known.index === offer.index && sameFile(known.file, offer.file);
-    if (isOffered(this.installed)) {
+    if (isOffered(this.installed) && this.fits(this.installed?.firstPiece)) {
       // The core may have refused the first message because its term was over. This one may be newer.
       this.install(from, offer.install);
       this.answer(from, offer.file, 'installed', offer.sizeBytes);
@@ -193,27 +195,28 @@ export class SnapshotReceiver {
   private verify(arrival: Arrival): void {
     arrival.stage = 'verifying';
     this.answer(arrival.from, arrival.file, 'verifying', arrival.written);
-    const fits = (piece: Uint8Array): boolean => this.ports.partialImages?.fits(piece) ?? true;
+    const fits = (piece: Uint8Array): boolean => {
+      if (this.ports.partialImages !== undefined) arrival.firstPiece = Uint8Array.from(piece);
+      return this.fits(piece);
+    };
     sealSnapshotFile({ ...this.ports, fits }, arrival.path, (result) => {
       if (this.stopped) return;
       this.arrival = undefined;
-      switch (result.kind) {
-        case 'disk':
-          this.ports.failed(result.error);
-          return;
-        case 'malformed':
-          this.tellEnded(arrival, undefined);
-          this.answer(arrival.from, arrival.file, 'refused', 0);
-          return;
-        case 'sealed':
-          this.installed = { from: arrival.from, file: arrival.file, index: arrival.index };
-          this.tellEnded(arrival, result.syncMs);
-          this.install(arrival.from, arrival.install);
-          if (this.ports.wantsState(arrival.index)) this.ports.stateArrived(arrival.index);
-          this.answer(arrival.from, arrival.file, 'installed', arrival.written);
-          return;
+      if (result.kind === 'disk') return this.ports.failed(result.error);
+      if (result.kind === 'malformed' || !this.fits(arrival.firstPiece)) {
+        this.tellEnded(arrival, undefined);
+        return this.answer(arrival.from, arrival.file, 'refused', 0);
       }
+      this.installed = arrival;
+      this.tellEnded(arrival, result.syncMs);
+      this.install(arrival.from, arrival.install);
+      if (this.ports.wantsState(arrival.index)) this.ports.stateArrived(arrival.index);
+      this.answer(arrival.from, arrival.file, 'installed', arrival.written);
     });
+  }
+
+  private fits(firstPiece: Uint8Array | undefined): boolean {
+    return firstPiece === undefined || (this.ports.partialImages?.fits(firstPiece) ?? true);
   }
 
   private tellEnded({ from, index, written, startedMs }: Arrival, syncMs: number | undefined): void {

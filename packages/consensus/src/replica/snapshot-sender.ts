@@ -105,10 +105,11 @@ export class SnapshotSender {
       offeredAtMs: 0,
     };
     this.transfers.set(to, transfer);
-    partialImages?.plan(to, (capture) => {
+    const planned = (capture: (() => StateImage) | undefined): void => {
       // The next tick goes on.
       transfer.image = capture ?? 'whole';
-    });
+    };
+    partialImages?.plan(to, planned, () => this.transfers.get(to) === transfer);
     this.assignFiles();
   }
 

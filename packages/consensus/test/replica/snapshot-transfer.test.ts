@@ -49,8 +49,8 @@ function kinds(member: Member): string[] {
 for (const protocol of ['raft', 'paxos'] as const) {
   test(`${protocol}: a partial image is made for each transfer, and refused if it does not fit`, (context) => {
     const plans: Parameters<PartialImages['plan']>[1][] = [];
-    let fits = false;
-    ToyMachine.partialImages = { plan: (_member, done) => plans.push(done), fits: () => fits };
+    let fitsLeft = 0;
+    ToyMachine.partialImages = { plan: (_member, done) => plans.push(done), fits: () => fitsLeft-- > 0 };
     context.after(() => {
       ToyMachine.partialImages = undefined;
     });
@@ -69,7 +69,10 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assert(!kinds(leader).includes('snapshotWritten'));
     answerPlans();
     assert.deepEqual([captures, laggard.machine.restores], [1, 0]);
-    fits = true;
+    fitsLeft = 1;
+    answerPlans();
+    assert.equal(laggard.machine.restores, 0, 'it has ceased to fit while it was verified');
+    fitsLeft = Number.POSITIVE_INFINITY;
     answerPlans();
     assert.equal(laggard.machine.restores, 1);
     assert(captures > 1);

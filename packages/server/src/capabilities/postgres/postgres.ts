@@ -36,6 +36,7 @@ import { equip } from './server/equipment.ts';
 import { ServerDirectory } from './server/server-directory.ts';
 import { DRAIN_MS, PRIMARY_WAIT_MS, RETRY_LAST_MS, WATCH_MS } from './settings/limits.ts';
 import { GROUP_NAME, type PostgresSettings, walSizesFor } from './settings/settings.ts';
+import { snapshotReceivers } from './transfer/archive-source.ts';
 import { Changes } from './waiting/changes.ts';
 import type { MessageStream } from './wire/message-stream.ts';
 import { OPENING, readStartup, type StartupRequest } from './wire/messages.ts';
@@ -200,7 +201,7 @@ export class Postgres implements RunningCapability {
   private openArchive(): WalArchive | undefined {
     return openArchive(this.host.groups, this.home, {
       changed: (isOnlyWal) => this.logChanged(isOnlyWal),
-      positionAt: (member) => this.peers.position(member),
+      receivers: snapshotReceivers(this.host, this.peers),
     });
   }
 

@@ -18,6 +18,7 @@ import { type PostgresPeerRequest, PostgresPeers, STREAM_NAME } from './roles/pe
 import { Witness } from './roles/witness.ts';
 import { RETRY_LAST_MS, STARTUP_TIMEOUT_MS } from './settings/limits.ts';
 import { GROUP_NAME } from './settings/settings.ts';
+import { sendRound, snapshotReceivers } from './transfer/archive-source.ts';
 import { Changes, inTime } from './waiting/changes.ts';
 import { MessageStream } from './wire/message-stream.ts';
 import { fatal } from './wire/messages.ts';
@@ -65,7 +66,7 @@ export class PostgresWitness implements Protocol {
         groupDirectory(this.host.config.dataDirectory, groups.currentName(GROUP_NAME)),
         {
           changed() {},
-          positionAt: (member) => this.peers.position(member),
+          receivers: snapshotReceivers(this.host, this.peers),
         },
       );
       if (archive === undefined) await delay(RETRY_LAST_MS, undefined, { signal }).catch(() => {});
@@ -109,7 +110,8 @@ export class PostgresWitness implements Protocol {
     const peer = new MessageStream(stream);
     try {
       const request = await inTime(peer.nextJson<PostgresPeerRequest>(), STARTUP_TIMEOUT_MS, 'the request');
-      peer.sendJson(await running.witness.answer(request));
+      if (request.kind === 'archive') await sendRound(running.witness.parts, request, peer);
+      else peer.sendJson(await running.witness.answer(request));
       hangUp(stream);
     } catch (error) {
       hangUp(stream, fatal(error as Error));

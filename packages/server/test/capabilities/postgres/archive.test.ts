@@ -3,11 +3,19 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { duplexPair } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
-import { type Epoch, logIndex, memberId, type StateImage } from '@synod/consensus';
+import { gzipSync } from 'node:zlib';
+import { type Epoch, logIndex, type MemberId, memberId, type StateImage } from '@synod/consensus';
 import { WalArchive } from '../../../src/capabilities/postgres/log/archive.ts';
 import { ArchiveFiles } from '../../../src/capabilities/postgres/log/archive-files.ts';
+import { positionOf } from '../../../src/capabilities/postgres/log/archive-image.ts';
+import {
+  beginning,
+  continuedFiles,
+  meetingPoint,
+} from '../../../src/capabilities/postgres/log/archive-incoming.ts';
 import { assertStep } from '../../../src/capabilities/postgres/log/invariants.ts';
 import {
   encodeEntry,
@@ -22,6 +30,15 @@ import {
 } from '../../../src/capabilities/postgres/log/positions.ts';
 import { isUnfinishedRecord } from '../../../src/capabilities/postgres/log/wal-tail.ts';
 import { Reign } from '../../../src/capabilities/postgres/replication/reign.ts';
+import {
+  ArchiveFetcher,
+  type FetcherParts,
+} from '../../../src/capabilities/postgres/transfer/archive-fetcher.ts';
+import {
+  type ArchiveRequest,
+  sendRound,
+} from '../../../src/capabilities/postgres/transfer/archive-source.ts';
+import { MessageStream } from '../../../src/capabilities/postgres/wire/message-stream.ts';
 
 const ONE = memberId('0000000000000001');
 const TWO = memberId('0000000000000002');
@@ -61,17 +78,18 @@ class TestLog {
   }
 
   add(reign: number, command: WalCommand, text = ''): this {
-    this.commit(encodeEntry({ reign, command, bytes: Buffer.from(text) }));
+    this.commit(encodeEntry({ reign, command, bytes: Buffer.from(text, 'latin1') }));
     return this;
   }
 
-  found(wal: string): this {
-    this.add(1, { kind: 'takeover', member: ONE }).add(1, { kind: 'seed', offset: 0 }, 'base');
-    return this.add(1, { kind: 'found', database: DATABASE, base: BASE, lsn: START }).add(
-      1,
-      { kind: 'wal', lsn: START },
-      wal,
-    );
+  found(wal: string, copy = 'base'): this {
+    this.add(1, { kind: 'takeover', member: ONE }).add(1, { kind: 'seed', offset: 0 }, copy);
+    return this.add(1, {
+      kind: 'found',
+      database: DATABASE,
+      base: { ...BASE, bytes: copy.length },
+      lsn: START,
+    }).add(1, { kind: 'wal', lsn: START }, wal);
   }
 
   get wal(): string {
@@ -170,6 +188,106 @@ test('PG12 a member that has the database gets only the WAL that it lacks, also 
   const { archive, wal } = new TestLog(context, laggard.archive.files.directory);
   assert.equal(wal, `${stored}aXYZ`);
   assert.equal(String(archive.files.read(archive.content.baseName, 0, 4)), 'base');
+});
+
+/** Two pieces. */
+const COPY = gzipSync(Buffer.alloc(300_000, 'pages'), { level: 0 }).toString('latin1');
+
+/** One attempt of a member to catch up with the first source. Its link breaks after `pieces` messages. */
+async function fetchInto(
+  { archive }: TestLog,
+  sources: Readonly<Record<MemberId, TestLog>>,
+  { pieces = Number.POSITIVE_INFINITY, trimmedIndex = 0 } = {},
+) {
+  const seen = { bytes: 0, problem: '' };
+  const open = async (self: MemberId, request: ArchiveRequest) => {
+    const [near, far] = duplexPair().map((end) => new MessageStream(end));
+    far!.send = async (bytes) => void far!.stream.write(bytes);
+    await sendRound({ archive: sources[self]!.archive, self }, request, far!);
+    const next = async () => {
+      if (pieces-- === 0) throw new Error('the link broke');
+      const piece = await near!.next();
+      seen.bytes += piece.body.length;
+      return piece;
+    };
+    return [await near!.nextJson(), { next, stream: near!.stream }];
+  };
+  const failed = Promise.withResolvers<string>();
+  const fetcher = new ArchiveFetcher({
+    ...{ self: 'recruit', archive, peers: { open }, stopped: new AbortController().signal },
+    replica: { status: () => ({ trimmedIndex }) },
+    disk: { figures: () => ({ freeBytes: 2 ** 40 }) },
+    log: { info() {}, warn: failed.resolve },
+  } as unknown as FetcherParts);
+  void fetcher.position(memberId(Object.keys(sources)[0]!));
+  seen.problem = (await Promise.race([failed.promise, fetcher.ended()])) ?? '';
+  return seen;
+}
+
+test('PG12 a transfer resumes after a broken link, restarts, a new base copy and a new leader', async (context) => {
+  const [first, second] = [new TestLog(context).found('abc', COPY), new TestLog(context).found('abc', COPY)];
+  const { directory } = new TestLog(context).archive.files;
+  const restarted = (): TestLog => new TestLog(context, directory);
+  assert.match((await fetchInto(restarted(), { [ONE]: first }, { pieces: 1 })).problem, /link broke/);
+  await first.archive.adoptBase('newer.base', BASE);
+  second.add(2, { kind: 'takeover', member: TWO }).add(2, timeline(2, 2), 'XY');
+  const { bytes, problem } = await fetchInto(restarted(), { [TWO]: second, [ONE]: first });
+  assert.equal(problem, '');
+  assert.ok(bytes < COPY.length / 2);
+  second.add(2, { kind: 'wal', lsn: START + 4 }, 'Z');
+  const recruit = restarted();
+  assert.ok((await transfer(second.archive.capture(recruit.archive.incoming!.position), recruit)) < 1_000);
+  const { archive, wal } = restarted();
+  assert.equal(wal, 'abXYZ');
+  assert.ok(archive.files.read(archive.content.baseName, 0, COPY.length).toString('latin1') === COPY);
+});
+
+test('a source keeps the files of a transfer only while it goes on', async (context) => {
+  const source = new TestLog(context).found('abc', COPY);
+  const { archive } = source;
+  await fetchInto(new TestLog(context), { [ONE]: source }, { pieces: 1 });
+  const startLsn = START + SEGMENT_BYTES;
+  archive.content = { ...archive.content, state: { ...archive.state, endLsn: 2 * START } };
+  await archive.adoptBase('newer.base', { ...BASE, startLsn });
+  const keptAt = async (nowMs: number) => {
+    archive.tidy(nowMs, false);
+    await archive.abandon();
+    return [archive.hasTwoBaseCopies, archive.content.firstLsn];
+  };
+  assert.deepEqual(await keptAt(0), [true, START]);
+  assert.deepEqual(await keptAt(Number.POSITIVE_INFINITY), [false, startLsn]);
+});
+
+test('PG12 a damaged base copy is dropped, and files that a snapshot may continue are not', async (context) => {
+  const recruit = new TestLog(context);
+  const damaged = new TestLog(context).found('abc', COPY.replace('pages', 'pagez'));
+  assert.match((await fetchInto(recruit, { [ONE]: damaged })).problem, /is damaged/);
+  const source = new TestLog(context).found('abc', COPY);
+  await fetchInto(recruit, { [ONE]: source });
+  const firstPiece = source.archive.capture(recruit.archive.incoming!.position).next()!;
+  source.add(2, { kind: 'takeover', member: TWO }).add(2, timeline(2, SEGMENT_BYTES), 'X');
+  source.archive.content = { ...source.archive.content, firstLsn: START + SEGMENT_BYTES };
+  assert.match((await fetchInto(recruit, { [ONE]: source }, { trimmedIndex: 4 })).problem, /being installed/);
+  assert.equal(recruit.archive.partialImages.fits(firstPiece), true);
+});
+
+test('PG12 a snapshot continues only files that are whole, durable and of its database', (context) => {
+  const source = new TestLog(context).found('abcd').archive;
+  const { archive } = new TestLog(context);
+  const position = positionOf(source.state)!;
+  const begun = { ...beginning(ONE, source.content, undefined)!, position };
+  const whole = { ...begun, copy: { ...begun.copy!, isVerified: true } };
+  const fits = (incoming: typeof begun, change = {}): boolean =>
+    continuedFiles({ content: archive.content, incoming }, { ...position, ...change }) !== undefined;
+  assert.equal(fits(whole), true);
+  assert.equal(fits(begun), false);
+  assert.equal(fits({ ...whole, copy: undefined }), false);
+  for (const change of [{ lsn: START + 5 }, { lsn: START + 1 }, { timeline: 2 }, { systemId: '8' }])
+    assert.equal(fits(whole, change), false, JSON.stringify(change));
+  archive.incoming = whole;
+  assert.equal(archive.partialImages.fits(source.capture(position).next()!), false);
+  // A new leader may need this very member before it can apply what the old one has sent.
+  assert.deepEqual(meetingPoint(source.content, { ...position, lsn: START + 9 }), position);
 });
 
 test('PG11 slots outlast a takeover, and keep their WAL in the archive and in a snapshot', async (context) => {

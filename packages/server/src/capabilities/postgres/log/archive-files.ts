@@ -198,15 +198,19 @@ function withFile(path: string, flags: number, use: (descriptor: number) => void
   }
 }
 
+export function timelineAt({ timelines }: Pick<DatabaseFacts, 'timelines'>, lsn: number): number {
+  return present(
+    timelines.findLast(({ startLsn }) => startLsn <= lsn),
+    'a position in the archive has a timeline',
+  ).id;
+}
+
 function pieceOfWal(
   { founding, timelines }: DatabaseFacts,
   { lsn, endLsn }: { lsn: number; endLsn: number },
   pieceBytes: number,
 ): { place: WalPlace; length: number } {
-  const timeline = present(
-    timelines.findLast(({ startLsn }) => startLsn <= lsn),
-    'a position in the archive has a timeline',
-  ).id;
+  const timeline = timelineAt({ timelines }, lsn);
   const timelineEnd = timelineAfter(timelines, timeline)?.startLsn ?? endLsn;
   const pieceEnd = lsn - (lsn % pieceBytes) + pieceBytes;
   return { place: { founding, timeline, lsn }, length: Math.min(endLsn, timelineEnd, pieceEnd) - lsn };

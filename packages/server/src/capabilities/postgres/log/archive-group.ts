@@ -3,7 +3,6 @@ import { basename, dirname, join } from 'node:path';
 import type { GroupLog, GroupLogOptions, Groups } from '../../../engine/groups/groups-api.ts';
 import { LOG_TRIMMING, SLOW_DISK_MS, THRIFTY_INTERVAL_MS } from '../settings/limits.ts';
 import { type ArchiveEvents, WalArchive } from './archive.ts';
-import { archiveBytes } from './archive-image.ts';
 
 /** Undefined: it cannot be read, and the group is down. */
 export function openArchive(
@@ -33,7 +32,7 @@ export function openArchiveGroup(
     ...listeners,
     name: basename(dirname(archive.files.directory)),
     machine: archive,
-    stateBytes: () => archiveBytes(archive.content),
+    stateBytes: () => archive.snapshotBytes,
     trimming: LOG_TRIMMING,
     thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
     diskTimeoutMs: SLOW_DISK_MS,

@@ -16,7 +16,6 @@ import {
   type BaseCopy,
   databaseOf,
   decodeEntry,
-  EMPTY_STATE,
   foundedDatabase,
   lastTimeline,
   neededBySlots,
@@ -71,23 +70,23 @@ export function newBaseName(): string {
   return `${randomUUID()}.base`;
 }
 
-export function* wholeImage(
-  files: ArchiveFiles,
-  { state, base, baseName, firstLsn: keptLsn }: ArchiveContent,
-): Generator<Buffer> {
+export function* wholeImage(files: ArchiveFiles, content: ArchiveContent): Generator<Buffer> {
+  const { state, base, baseName } = content;
   const size = base?.bytes ?? state.seedBytes;
   for (let offset = 0; offset < size; offset += PIECE_BYTES)
     yield encodeRecord(
       { kind: 'base', offset },
       files.read(baseName, offset, Math.min(PIECE_BYTES, size - offset)),
     );
-  const firstLsn = Math.max(
-    keptLsn,
-    segmentStart(Math.min(base?.startLsn ?? 0, neededBySlots(state, 'lsn'))),
-  );
+  const firstLsn = firstNeededLsn(content);
   if (base !== undefined) yield* walRecords(files, state, firstLsn);
   yield* stagedRecords(files, state);
   yield encodeRecord({ kind: 'state', state, base, firstLsn });
+}
+
+/** Where the WAL begins that the base copy and the slots need. */
+export function firstNeededLsn({ state, base, firstLsn }: ArchiveContent): number {
+  return Math.max(firstLsn, segmentStart(Math.min(base?.startLsn ?? 0, neededBySlots(state, 'lsn'))));
 }
 
 /** What an archive at this position lacks. Undefined: this one does not reach back so far. */
@@ -120,14 +119,10 @@ export function positionOf(state: WalLogState): ArchivePosition | undefined {
   return database && { systemId: database.systemId, timeline: lastTimeline(database).id, lsn: state.endLsn };
 }
 
-/** Whether an archive in this state has what the image with this first record leaves out. */
-export function fitsImage(state: WalLogState, firstRecord: Uint8Array): boolean {
-  const [record] = decodeRecord(firstRecord.subarray(PREFIX_BYTES));
-  return record.kind !== 'since' || hasReached(state, record);
-}
-
-function hasReached(state: WalLogState, { systemId, timeline, lsn }: ArchivePosition): boolean {
-  const own = positionOf(state);
+export function hasReached(
+  own: ArchivePosition | undefined,
+  { systemId, timeline, lsn }: ArchivePosition,
+): boolean {
   return own?.systemId === systemId && (own.timeline === timeline ? own.lsn >= lsn : own.timeline > timeline);
 }
 
@@ -181,7 +176,7 @@ function* walRecords(files: ArchiveFiles, state: WalLogState, fromLsn: number): 
   }
 }
 
-function encodeRecord(record: ImageRecord, bytes: Uint8Array = new Uint8Array()): Buffer {
+export function encodeRecord(record: ImageRecord, bytes: Uint8Array = new Uint8Array()): Buffer {
   const writer = new ByteWriter();
   writer.u8(IMAGE_VERSION);
   writer.bytes(Buffer.from(JSON.stringify(record)));
@@ -194,7 +189,9 @@ function encodeRecord(record: ImageRecord, bytes: Uint8Array = new Uint8Array())
 }
 
 /** @throws MalformedBytes */
-function decodeRecord(body: Uint8Array): [ImageRecord, Uint8Array] {
+export function decodeRecord(record: Buffer): [ImageRecord, Uint8Array] {
+  const body = record.subarray(PREFIX_BYTES, PREFIX_BYTES + record.readUInt32BE());
+  if (crc32(body) !== record.readUInt32BE(4)) throw new MalformedBytes('a record has a wrong checksum');
   const reader = new ByteReader(body);
   if (reader.u8() !== IMAGE_VERSION) throw new MalformedBytes('its format needs a newer Synod');
   return [readJson(reader), readPadded(reader)];
@@ -203,19 +200,19 @@ function decodeRecord(body: Uint8Array): [ImageRecord, Uint8Array] {
 /** Writes an image into the files of an archive. */
 export class ArchiveImageReader {
   private readonly files: ArchiveFiles;
-  private readonly own: WalLogState;
+  private readonly continues: (since: ArchivePosition) => boolean;
   private readonly baseName = newBaseName();
   private rest: Buffer = Buffer.alloc(0);
   private endsInState = false;
   /** As of the last complete state. Undefined before the first. */
   content: ArchiveContent | undefined;
-  /** Whether the image adds to what the files hold. Then only the state of `content` counts. */
-  isPartial = false;
+  /** Set if the image adds to what the files hold. Then only the state of `content` counts. */
+  since: ArchivePosition | undefined;
 
-  /** @param own the state of the archive that has these files */
-  constructor(files: ArchiveFiles, own = EMPTY_STATE) {
+  /** @param continues whether the files hold everything up to a position */
+  constructor(files: ArchiveFiles, continues = (_since: ArchivePosition): boolean => false) {
     this.files = files;
-    this.own = own;
+    this.continues = continues;
   }
 
   /** Whether nothing has come after the last state. */
@@ -230,10 +227,7 @@ export class ArchiveImageReader {
       const end = PREFIX_BYTES + this.rest.readUInt32BE();
       if (end > MESSAGE_BYTES_MAX) throw new MalformedBytes('a record has an invalid length');
       if (end > this.rest.length) return;
-      const body = this.rest.subarray(PREFIX_BYTES, end);
-      if (crc32(body) !== this.rest.readUInt32BE(4))
-        throw new MalformedBytes('a record has a wrong checksum');
-      this.take(...decodeRecord(body));
+      this.take(...decodeRecord(this.rest));
       this.rest = this.rest.subarray(end);
     }
   }
@@ -243,7 +237,7 @@ export class ArchiveImageReader {
     if (!partsOfNames(record).every(Number.isSafeInteger))
       throw new MalformedBytes('a record has an invalid number');
     this.endsInState = record.kind === 'state' || record.kind === 'end';
-    if (record.kind === 'since' && hasReached(this.own, record)) this.isPartial = true;
+    if (record.kind === 'since' && this.continues(record)) this.since = record;
     else if (record.kind === 'base') this.files.write(baseName, record.offset, bytes);
     else if (record.kind === 'staged') this.files.write(stagedBaseName(record), record.offset, bytes);
     else if (record.kind === 'wal') this.files.writeWal(record, bytes);

@@ -17,43 +17,64 @@ import {
   type StateMachine,
   type StateRestore,
 } from '@synod/consensus';
+import { present } from '@synod/coordination/state/present.ts';
 import { replaceFile } from '@synod/network/files/durable-files.ts';
-import { KEPT_WAL_BYTES } from '../settings/limits.ts';
 import { ArchiveFiles, placeOfWalFile } from './archive-files.ts';
 import {
   type ArchiveContent,
   ArchiveImageReader,
   type ArchivePosition,
-  fitsImage,
+  archiveBytes,
+  decodeRecord,
   newBaseName,
   partialImage,
   positionOf,
-  resumeLsn,
   wholeImage,
 } from './archive-image.ts';
+import {
+  type ArchiveHoldings,
+  continuedFiles,
+  type IncomingArchive,
+  isOvertaken,
+  meetingPoint,
+} from './archive-incoming.ts';
+import { trimmed } from './archive-trimming.ts';
 import {
   type BaseCopy,
   databaseOf,
   decodeEntry,
   EMPTY_STATE,
+  foundedDatabase,
   lastTimeline,
-  neededBySlots,
   stagedBaseName,
   stateAfter,
   type WalEntry,
   type WalLogState,
 } from './log-state.ts';
-import { segmentStart } from './positions.ts';
 
 export interface ArchiveEvents {
   /** The state has changed. `isOnlyWal`: only its end or the slots have moved. */
   changed(isOnlyWal: boolean): void;
   /** A file could not be used. The archive takes nothing more, and its group must close. */
   failed(error: Error): void;
-  /** Asks a member for its `durablePosition`. Never rejects. */
-  positionAt?(member: MemberId): Promise<ArchivePosition | undefined>;
+  readonly receivers?: SnapshotReceivers;
   /** The WAL from here on is kept for a backup. Infinite: none. */
   heldFromLsn?(content: ArchiveContent): number;
+}
+
+/** The members that need a snapshot from this one. */
+export interface SnapshotReceivers {
+  /** Whether they fetch what they lack first. Members of earlier releases do not. */
+  areFetching(): boolean;
+  /** How far a member's files are durable. Never rejects. */
+  positionAt(member: MemberId, isWanted: () => boolean): Promise<ArchivePosition | undefined>;
+}
+
+/** What a member that fetches this archive still needs of it. */
+interface TransferHold {
+  readonly baseName: string | undefined;
+  readonly lsn: number;
+  readonly untilMs: number;
 }
 
 const MANIFEST = 'manifest.json';
@@ -66,6 +87,16 @@ export class WalArchive implements StateMachine {
   durableIndex: LogIndex = NO_INDEX;
   /** Replaced as a whole, so a reference to it stays consistent. */
   content: ArchiveContent = { state: EMPTY_STATE, baseName: '', firstLsn: 0 };
+  /** `ArchiveFetcher` replaces it after each piece that it has written. Durable with the manifest. */
+  incoming: IncomingArchive | undefined;
+  /** By the member that fetches. Not durable. */
+  readonly holds = new Map<MemberId, TransferHold>();
+  /** As in the manifest. */
+  private durable: ArchiveHoldings = { content: this.content, incoming: undefined };
+  /** A pin or a hold has kept files that may be of no more use. */
+  private isUntidy = false;
+  /** The base copy before the last `adoptBase`. */
+  private formerBaseName: string | undefined;
   /** While there are any, no file is removed. */
   private readonly pins = new Set<object>();
   /** The last write of the manifest. They run in turn, and none runs after one has failed. */
@@ -78,12 +109,31 @@ export class WalArchive implements StateMachine {
     this.events = events;
     const path = this.files.pathOf(MANIFEST);
     if (!existsSync(path)) return;
-    const { version, index, content } = JSON.parse(readFileSync(path, 'utf8'));
+    const { version, index, content, incoming } = JSON.parse(readFileSync(path, 'utf8'));
     if (version !== MANIFEST_VERSION)
       throw new Error(`${path} has version ${version}, which needs a newer Synod`);
     this.appliedIndex = index;
     this.durableIndex = index;
     this.content = content;
+    this.incoming = incoming;
+    this.durable = { content, incoming };
+  }
+
+  /** The base copies that other members can fetch. */
+  get baseNames(): string[] {
+    return [this.content.baseName, ...[...this.holds.values()].flatMap(({ baseName }) => baseName ?? [])];
+  }
+
+  /** A reader still keeps the base copy before this one. A new copy would be the third. */
+  get hasTwoBaseCopies(): boolean {
+    return this.formerBaseName !== undefined && existsSync(this.files.pathOf(this.formerBaseName));
+  }
+
+  /** About the largest size of a snapshot. */
+  get snapshotBytes(): number {
+    const { state } = this;
+    const seedBytes = state.phase === 'upgrading' || !foundedDatabase(state) ? state.seedBytes : 0;
+    return seedBytes + (this.events.receivers?.areFetching() ? 0 : archiveBytes(this.content));
   }
 
   get state(): WalLogState {
@@ -140,7 +190,9 @@ export class WalArchive implements StateMachine {
   async adoptBase(baseName: string, base: BaseCopy, spareWalBytes?: number): Promise<void> {
     // A snapshot has arrived since the copy began.
     if (base.startLsn < this.content.firstLsn) return;
-    this.content = trimmed({ ...this.content, base, baseName }, this.events, spareWalBytes);
+    this.formerBaseName = this.content.baseName;
+    this.content = { ...this.content, base, baseName };
+    this.trim(spareWalBytes);
     await this.save().catch((error) => this.fail(error));
   }
 
@@ -149,6 +201,26 @@ export class WalArchive implements StateMachine {
     const position = positionOf(this.state);
     await this.save();
     return position;
+  }
+
+  /** Makes `incoming` durable. */
+  async saveIncoming(): Promise<void> {
+    await this.save().catch((error) => {
+      this.fail(error);
+      throw error;
+    });
+  }
+
+  /** Call it regularly. Removes what ended pins and holds have kept. A transfer must not take the last free space. */
+  tidy(nowMs: number, isShortOfSpace: boolean): void {
+    for (const [member, { untilMs }] of this.holds) {
+      if (nowMs < untilMs && !isShortOfSpace) continue;
+      this.holds.delete(member);
+      this.isUntidy = true;
+    }
+    if (!this.isUntidy || this.pins.size > 0) return;
+    this.isUntidy = false;
+    this.save().catch((error) => this.fail(error));
   }
 
   /** Keeps all files until the returned function is called. */
@@ -165,15 +237,23 @@ export class WalArchive implements StateMachine {
   }
 
   readonly partialImages: PartialImages = {
-    plan: async (member, done) => {
-      const since = await this.events.positionAt?.(member);
-      done(since && resumeLsn(this.content, since) !== undefined ? () => this.capture(since) : undefined);
+    plan: async (member, done, isWanted) => {
+      const { receivers } = this.events;
+      if (receivers === undefined || !foundedDatabase(this.state)) return done(undefined);
+      const position = await receivers.positionAt(member, isWanted);
+      const since = () => position && meetingPoint(this.content, position);
+      if (since() === undefined && !receivers.areFetching()) return done(undefined);
+      // A member that is not ready refuses an image without WAL, and the replica plans again.
+      done(() => this.capture(since() ?? positionOf(this.state)));
     },
-    fits: (firstPiece) => fitsImage(this.state, firstPiece),
+    fits: (firstPiece) => {
+      const [record] = decodeRecord(Buffer.from(firstPiece));
+      return record.kind !== 'since' || [this, this.durable].every((one) => continuedFiles(one, record));
+    },
   };
 
   beginRestore(index: LogIndex): StateRestore {
-    const reader = new ArchiveImageReader(this.files, this.state);
+    const reader = new ArchiveImageReader(this.files, (since) => continuedFiles(this, since) !== undefined);
     const unpin = this.pin();
     return {
       write: (piece) => {
@@ -188,7 +268,13 @@ export class WalArchive implements StateMachine {
         unpin();
         if (!reader.isComplete || reader.content === undefined)
           return done(this.failure ?? new Error('the snapshot is incomplete'));
-        this.content = reader.isPartial ? { ...this.content, state: reader.content.state } : reader.content;
+        const files = reader.since === undefined ? reader.content : continuedFiles(this, reader.since);
+        this.content = {
+          ...present(files, 'PG12: what a snapshot continues stays'),
+          state: reader.content.state,
+        };
+        if (this.incoming?.copy?.baseName === this.content.baseName)
+          this.incoming = { ...this.incoming, copy: undefined };
         this.appliedIndex = index;
         this.events.changed(false);
         this.persist(done);
@@ -207,25 +293,37 @@ export class WalArchive implements StateMachine {
     await Promise.allSettled([this.saving, this.files.written()]);
   }
 
+  private trim(spareBytes?: number): void {
+    const heldLsn = Math.min(
+      this.events.heldFromLsn?.(this.content) ?? Number.POSITIVE_INFINITY,
+      ...[...this.holds.values()].map(({ lsn }) => lsn),
+    );
+    this.content = trimmed(this.content, { heldLsn, spareBytes });
+    if (this.incoming !== undefined && isOvertaken(this.incoming, this.state)) this.incoming = undefined;
+  }
+
   private save(): Promise<void> {
     this.saving = this.saving.then(async () => {
-      this.content = trimmed(this.content, this.events);
-      const { appliedIndex: index, content, files } = this;
+      this.trim();
+      const { appliedIndex: index, content, incoming, files } = this;
       await files.sync();
       await replaceFile(
         files.pathOf(MANIFEST),
-        JSON.stringify({ version: MANIFEST_VERSION, index, content }),
+        JSON.stringify({ version: MANIFEST_VERSION, index, content, incoming }),
       );
       this.durableIndex = index;
-      if (this.pins.size === 0) await this.removeAllBut([content, this.content]);
+      this.durable = { content, incoming };
+      if (this.pins.size === 0) await this.removeUnused();
+      else this.isUntidy = true;
     });
     return this.saving;
   }
 
-  private async removeAllBut(contents: readonly ArchiveContent[]): Promise<void> {
+  private async removeUnused(): Promise<void> {
     const { files } = this;
+    const kept = [MANIFEST, ...this.baseNames];
     const unused = readdirSync(files.directory).filter(
-      (name) => name !== MANIFEST && !contents.some((content) => needs(content, name)),
+      (name) => !kept.includes(name) && !needs(this.durable, name) && !needs(this, name),
     );
     // Removing takes time, in which a snapshot may bring a file of the same name.
     for (const name of unused) {
@@ -241,21 +339,11 @@ export class WalArchive implements StateMachine {
   }
 }
 
-/**
- * Drops the WAL that neither the base copy nor a slot needs. By default as much as the base copy's size is spared, so a
- * member gets the whole archive only if it has missed more than that.
- */
-function trimmed(content: ArchiveContent, events: ArchiveEvents, spareWalBytes?: number): ArchiveContent {
-  const { state, base, firstLsn } = content;
-  if (base === undefined) return content;
-  const sparedLsn = state.endLsn - (spareWalBytes ?? Math.max(KEPT_WAL_BYTES, base.bytes));
-  const heldLsn = events.heldFromLsn?.(content) ?? state.endLsn;
-  const neededLsn = Math.min(base.startLsn, sparedLsn, heldLsn, neededBySlots(state, 'lsn'));
-  return { ...content, firstLsn: segmentStart(Math.max(firstLsn, neededLsn)) };
-}
-
-function needs({ baseName, state, firstLsn }: ArchiveContent, name: string): boolean {
+function needs({ content: { baseName, state, firstLsn }, incoming }: ArchiveHoldings, name: string): boolean {
   const place = placeOfWalFile(name);
+  if (name === incoming?.copy?.baseName) return true;
+  if (incoming?.copy && place?.founding === incoming.founding && place.lsn >= incoming.copy.firstLsn)
+    return true;
   if (place === undefined)
     return name === baseName || (state.phase === 'upgrading' && name === stagedBaseName(state));
   return place.founding === state.database?.founding && place.lsn >= firstLsn;

@@ -60,6 +60,8 @@ export interface DatabaseFacts {
 /** A copy of PostgreSQL's files. It is consistent after the WAL from `startLsn` to `endLsn` is replayed. */
 export interface BaseCopy {
   readonly bytes: number;
+  /** Undefined: an earlier release took the copy. */
+  readonly unpackedBytes?: number;
   readonly timeline: number;
   readonly startLsn: number;
   readonly endLsn: number;

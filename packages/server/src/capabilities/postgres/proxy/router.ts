@@ -6,6 +6,7 @@ import type { PostgresPeerRequest, SqlSessionRequest } from '../roles/peers.ts';
 import type { Supervisor } from '../roles/supervisor.ts';
 import { sendBaseCopy } from '../roles/witness.ts';
 import { PRIMARY_WAIT_MS, QUESTION_MS, RETRY_FIRST_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
+import { sendRound } from '../transfer/archive-source.ts';
 import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import { fatal, SQL_STATE, SqlFailure, type StartupRequest } from '../wire/messages.ts';
@@ -17,7 +18,7 @@ export interface SessionUpstream {
 }
 
 type ForSession = Extract<PostgresPeerRequest, { kind: 'session' | 'rewind' }>;
-type Question = Exclude<PostgresPeerRequest, ForSession | { kind: 'base' }>;
+type Question = Exclude<PostgresPeerRequest, ForSession | { kind: 'base' | 'archive' }>;
 
 export class PrimaryRouter {
   readonly supervisor: Supervisor;
@@ -70,6 +71,7 @@ export class PrimaryRouter {
       const request = await inTime(peer.nextJson<PostgresPeerRequest>(), STARTUP_TIMEOUT_MS, 'the request');
       if (request.kind !== 'session' && request.kind !== 'rewind') {
         if (request.kind === 'base') await sendBaseCopy(this.supervisor.parts, peer);
+        else if (request.kind === 'archive') await sendRound(this.supervisor.parts, request, peer);
         else peer.sendJson(await this.answer(request));
         hangUp(stream);
         return;
@@ -87,7 +89,7 @@ export class PrimaryRouter {
       case 'report':
         return this.supervisor.report();
       case 'position':
-        return (await this.supervisor.parts.archive.durablePosition()) ?? null;
+        return this.supervisor.fetcher.position(question.source);
       case 'cancel':
         await this.supervisor.primary?.cancel(question.key);
         return null;

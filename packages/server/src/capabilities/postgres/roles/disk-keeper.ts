@@ -4,35 +4,16 @@ import { rm, statfs } from 'node:fs/promises';
 import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
 import { spaceIn } from '../../../base/disk/volume-space.ts';
 import { archiveBytes, newBaseName } from '../log/archive-image.ts';
-import { type BaseCopy, databaseOf, lastTimeline, type WalLogState } from '../log/log-state.ts';
+import { type CopyPurpose, isRebaseDue } from '../log/archive-trimming.ts';
+import { databaseOf, lastTimeline } from '../log/log-state.ts';
 import { SEGMENT_BYTES } from '../log/positions.ts';
 import { takeBaseCopy } from '../server/base-copy.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
-import {
-  REBASE_AFTER,
-  REBASE_RETRY_MS,
-  REBASE_TIMELINES,
-  RECLAIM_BYTES_MIN,
-  RECLAIM_CHECK_MS,
-} from '../settings/limits.ts';
+import { REBASE_RETRY_MS, RECLAIM_BYTES_MIN, RECLAIM_CHECK_MS, WATCH_MS } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import type { RoleParts } from './role-parts.ts';
 
 const SIZE = 'select sum(pg_database_size(oid)) from pg_database';
-
-export type CopyPurpose = keyof typeof REBASE_AFTER;
-
-/** @param since where the log stood when the base copy was new */
-export function isRebaseDue(
-  purpose: CopyPurpose,
-  state: WalLogState,
-  base: BaseCopy,
-  since: { readonly lsn: number; readonly timeline: number },
-): boolean {
-  const { walBytes, share } = REBASE_AFTER[purpose];
-  const timelines = lastTimeline(databaseOf(state)).id - since.timeline;
-  return state.endLsn - since.lsn > Math.max(walBytes, share * base.bytes) || timelines > REBASE_TIMELINES;
-}
 
 export class DiskKeeper {
   private readonly parts: RoleParts;
@@ -61,6 +42,7 @@ export class DiskKeeper {
 
   async measure(): Promise<void> {
     const { home, log } = this.parts;
+    tidyArchive(this.parts);
     const before = this.ownShortage;
     this.freeBytes = spaceIn(await statfs(home)).freeBytes;
     if (this.ownShortage === before) return;
@@ -72,6 +54,7 @@ export class DiskKeeper {
   copyIfDue(purpose: CopyPurpose, server: ServerProcess, isInLog: () => Promise<boolean>): void {
     const { state, base } = this.parts.archive.content;
     if (this.copying !== undefined || base === undefined) return;
+    if (this.isInTheWay || this.parts.archive.hasTwoBaseCopies) return;
     if (purpose === 'archive' && performance.now() < this.retryAtMs) return;
     // A copy that was taken under load, or by a standby that lagged, lacks changes from long before its end.
     const sinceLsn = purpose === 'backup' ? base.startLsn : Math.max(base.endLsn, this.copied.lsn);
@@ -81,6 +64,18 @@ export class DiskKeeper {
     this.copying = this.copy(server, isInLog, isDue).finally(() => {
       this.copying = undefined;
     });
+  }
+
+  /** A server that stops waits for its base copy, and one that is promoted needs its disk. */
+  private get isInTheWay(): boolean {
+    const { archive, self, stopped } = this.parts;
+    const { phase, primary, successor } = archive.state;
+    return stopped.aborted || (phase !== 'serving' && (primary === self || successor === self));
+  }
+
+  private async cancelWhenInTheWay(copy: AbortController): Promise<void> {
+    while (!copy.signal.aborted && !this.isInTheWay) await this.parts.changes.next(WATCH_MS);
+    copy.abort();
   }
 
   private get isNearFloor(): boolean {
@@ -106,10 +101,12 @@ export class DiskKeeper {
     const { archive, log } = this.parts;
     const name = newBaseName();
     const unpin = archive.pin();
+    const copy = new AbortController();
+    void this.cancelWhenInTheWay(copy);
     try {
       this.retryAtMs = performance.now() + RECLAIM_CHECK_MS;
       if (!(await this.isWorthIt(server, isDue))) return unpin();
-      const base = await takeBaseCopy(server, archive.files.pathOf(name));
+      const base = await takeBaseCopy(server, archive.files.pathOf(name), copy.signal);
       if (!(await isInLog())) throw new Error('the primary has changed');
       const { state } = archive;
       this.copied = { lsn: state.endLsn, timeline: lastTimeline(databaseOf(state)).id };
@@ -118,12 +115,21 @@ export class DiskKeeper {
       log.info('took a new base copy of PostgreSQL', { bytes: base.bytes });
     } catch (error) {
       this.retryAtMs = performance.now() + REBASE_RETRY_MS;
-      log.warn(
-        `could not take a base copy of PostgreSQL, and tries again later: ${(error as Error).message}`,
-      );
+      if (copy.signal.aborted) log.info('put off a base copy of PostgreSQL, because its role changes');
+      else
+        log.warn(
+          `could not take a base copy of PostgreSQL, and tries again later: ${(error as Error).message}`,
+        );
       // The archive removes what is left.
       await rm(archive.files.pathOf(name)).catch(() => {});
       unpin();
+    } finally {
+      copy.abort();
     }
   }
+}
+
+export function tidyArchive({ archive, disk }: Pick<RoleParts, 'archive' | 'disk'>): void {
+  const { freeBytes, floorBytes } = disk.figures(GROUP_NAME);
+  archive.tidy(performance.now(), freeBytes < NEAR_FACTOR * floorBytes);
 }

@@ -1,15 +1,13 @@
 /** What members ask each other about PostgreSQL. Each request has a stream of its own, and gets JSON or an error. */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
 import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
-import type { ArchivePosition } from '../log/archive-image.ts';
 import type { BaseCopy } from '../log/log-state.ts';
 import type { MovedSession } from '../moving/session-state.ts';
 import type { BuildFacts } from '../server/builds.ts';
-import { RETRY_FIRST_MS, SLOW_DISK_MS } from '../settings/limits.ts';
+import type { ArchiveRequest } from '../transfer/archive-source.ts';
 import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
-import { SqlFailure, type StartupRequest } from '../wire/messages.ts';
+import type { StartupRequest } from '../wire/messages.ts';
 
 /** The number is the version of the requests. */
 export const STREAM_NAME = 'postgres/1';
@@ -23,8 +21,9 @@ export interface SqlSessionRequest {
 
 export type PostgresPeerRequest =
   | { readonly kind: 'report' }
-  /** A member of the previous release answers with an error, and gets whole snapshots. */
-  | { readonly kind: 'position' }
+  /** Answered by a PositionAnswer. From cluster version 10 on, the member first fetches what it lacks from `source`. */
+  | { readonly kind: 'position'; readonly source?: MemberId | undefined }
+  | ArchiveRequest
   /** A witness asks. The answer is a BaseCopy, and its file follows. */
   | { readonly kind: 'base' }
   | { readonly kind: 'cancel'; readonly key: string }
@@ -106,23 +105,6 @@ export class PostgresPeers {
   /** Undefined: no answer in time. */
   report(member: MemberId, timeoutMs: number): Promise<PostgresReport | undefined> {
     return this.ask<PostgresReport>(member, { kind: 'report' }, timeoutMs).catch(() => undefined);
-  }
-
-  /** How far a member's archive is durable. A member that has just started needs some time before it answers. */
-  async position(member: MemberId): Promise<ArchivePosition | undefined> {
-    for (
-      const deadline = performance.now() + SLOW_DISK_MS;
-      performance.now() < deadline;
-      await delay(RETRY_FIRST_MS)
-    )
-      try {
-        return (
-          (await this.ask<ArchivePosition | null>(member, { kind: 'position' }, SLOW_DISK_MS)) ?? undefined
-        );
-      } catch (error) {
-        if (error instanceof SqlFailure) break;
-      }
-    return undefined;
   }
 
   /** The members whose report passes a test, in the given order. */

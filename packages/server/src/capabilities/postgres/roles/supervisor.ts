@@ -6,6 +6,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
+import type { CopyPurpose } from '../log/archive-trimming.ts';
 import { type DatabaseFacts, databaseOf, foundedDatabase, lastTimeline } from '../log/log-state.ts';
 import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
 import { StandbyFeed } from '../replication/feed.ts';
@@ -29,8 +30,9 @@ import {
   TAKEOVER_LAG_BYTES_MAX,
   WATCH_MS,
 } from '../settings/limits.ts';
+import { ArchiveFetcher } from '../transfer/archive-fetcher.ts';
 import { inTime } from '../waiting/changes.ts';
-import { type CopyPurpose, DiskKeeper } from './disk-keeper.ts';
+import { DiskKeeper } from './disk-keeper.ts';
 import { finishFounding, found, hasRestored } from './founding.ts';
 import { LinkWatch } from './link-watch.ts';
 import { LoginWatch } from './login-watch.ts';
@@ -56,6 +58,7 @@ const INTERRUPTIONS = {
 export class Supervisor {
   readonly parts: RoleParts;
   readonly disk: DiskKeeper;
+  readonly fetcher: ArchiveFetcher;
   /** Resolves after `parts.stopped`, when the server has ended. */
   readonly ended: Promise<unknown>;
   role: PostgresReport['role'] = 'waiting';
@@ -78,9 +81,12 @@ export class Supervisor {
   constructor(parts: RoleParts) {
     this.parts = parts;
     this.disk = new DiskKeeper(parts);
+    this.fetcher = new ArchiveFetcher(parts);
     this.linkWatch = new LinkWatch(parts.links);
     const release = parts.disk.expect(() => this.unreplayedBytes * REPLAY_AMPLIFICATION);
-    this.ended = Promise.all([this.keepRunning(), this.keepSteering()]).finally(release);
+    this.ended = Promise.all([this.keepRunning(), this.keepSteering()])
+      .then(() => this.fetcher.ended())
+      .finally(release);
   }
 
   /** How long a client that connects now may wait for a server. */
@@ -100,7 +106,7 @@ export class Supervisor {
     const stall = reigns(role) ? this.stall.problem : undefined;
     const lsn = this.primary?.reign.acceptedLsn ?? this.standby?.feed.replayedLsn ?? 0;
     const loginProblem = this.successor === undefined && !isStopping ? this.primary?.loginProblem : undefined;
-    const problem = stall ?? this.problem ?? loginProblem ?? disk.ownShortage;
+    const problem = stall ?? this.fetcher.progress ?? this.problem ?? loginProblem ?? disk.ownShortage;
     const { version, features, extras } = parts.directory.programs;
     const isClose = parts.archive.state.endLsn - lsn < TAKEOVER_LAG_BYTES_MAX;
     const isWilling = !isStopping && !parts.isDrained();

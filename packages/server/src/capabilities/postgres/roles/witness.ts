@@ -3,17 +3,16 @@
  * It proposes nothing, and passes leadership on (W6).
  */
 import { createReadStream } from 'node:fs';
-import { open, rm } from 'node:fs/promises';
-import { pipeline } from 'node:stream/promises';
-import { createGunzip } from 'node:zlib';
+import { rm } from 'node:fs/promises';
 import type { MemberId } from '@synod/consensus';
 import { syncPath } from '@synod/network/files/durable-files.ts';
 import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
 import { newBaseName } from '../log/archive-image.ts';
+import { isRebaseDue } from '../log/archive-trimming.ts';
 import type { BaseCopy } from '../log/log-state.ts';
 import { catchUp } from '../replication/reign.ts';
+import { verifyBaseCopy, writeBaseCopy } from '../server/base-copy.ts';
 import {
-  ARCHIVE_SYNC_BYTES,
   PIECE_BYTES,
   QUESTION_MS,
   REBASE_RETRY_MS,
@@ -23,9 +22,10 @@ import {
   WATCH_MS,
 } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
+import { ArchiveFetcher } from '../transfer/archive-fetcher.ts';
 import { inTime } from '../waiting/changes.ts';
 import type { MessageStream } from '../wire/message-stream.ts';
-import { isRebaseDue } from './disk-keeper.ts';
+import { tidyArchive } from './disk-keeper.ts';
 import type { PostgresPeerRequest, PostgresReport } from './peers.ts';
 import { otherVoters, type RoleParts } from './role-parts.ts';
 import { steerAsWitness } from './steering.ts';
@@ -38,17 +38,19 @@ export type WitnessParts = Pick<
 export class Witness {
   /** Resolves after `parts.stopped`, when nothing more is written. */
   readonly ended: Promise<unknown>;
-  private readonly parts: WitnessParts;
+  readonly parts: WitnessParts;
+  private readonly fetcher: ArchiveFetcher;
 
   constructor(parts: WitnessParts) {
     this.parts = parts;
-    this.ended = Promise.all([this.keepSteering(), this.keepBaseCopyNew()]);
+    this.fetcher = new ArchiveFetcher(parts);
+    this.ended = Promise.all([this.keepSteering(), this.keepBaseCopyNew()]).then(() => this.fetcher.ended());
   }
 
-  async answer({ kind }: PostgresPeerRequest): Promise<unknown> {
+  async answer(request: PostgresPeerRequest): Promise<unknown> {
     const { archive, disk } = this.parts;
-    if (kind === 'position') return (await archive.durablePosition()) ?? null;
-    if (kind !== 'report') throw new Error('this member is a witness, and runs no PostgreSQL');
+    if (request.kind === 'position') return this.fetcher.position(request.source);
+    if (request.kind !== 'report') throw new Error('this member is a witness, and runs no PostgreSQL');
     return {
       role: 'witness',
       version: '',
@@ -57,7 +59,7 @@ export class Witness {
       hasRestored: false,
       lsn: archive.state.endLsn,
       freeBytes: disk.figures(GROUP_NAME).freeBytes,
-      problem: undefined,
+      problem: this.fetcher.progress,
     } satisfies PostgresReport;
   }
 
@@ -73,6 +75,7 @@ export class Witness {
   private async keepBaseCopyNew(): Promise<void> {
     const { stopped, changes, log } = this.parts;
     for (let dueMs = 0; !stopped.aborted; await changes.next(RECLAIM_CHECK_MS)) {
+      tidyArchive(this.parts);
       if (performance.now() < dueMs) continue;
       dueMs = performance.now() + RECLAIM_CHECK_MS;
       await this.renewBaseCopy().catch(({ message }: Error) => {
@@ -90,6 +93,8 @@ export class Witness {
     const isNearFloor = freeBytes < NEAR_FACTOR * floorBytes;
     if (
       own === undefined ||
+      archive.hasTwoBaseCopies ||
+      this.fetcher.progress !== undefined ||
       !(isNearFloor || isRebaseDue('archive', state, own, { lsn: own.endLsn, timeline: own.timeline }))
     )
       return;
@@ -112,10 +117,9 @@ export class Witness {
     const path = archive.files.pathOf(name);
     const unpin = archive.pin();
     try {
-      await receiveFile(peer, path, base.bytes, stopped);
+      await writeBaseCopy(path, piecesFrom(peer, base.bytes, stopped));
       await syncPath(archive.files.directory);
-      // The checksum of gzip shows whether the other member's file was sound.
-      await pipeline(createReadStream(path), createGunzip().resume(), { signal: stopped });
+      await verifyBaseCopy(path, stopped);
       // The other member had applied the copy's WAL. So this member has it too, once it has caught up.
       if (!(await catchUp(replica))) throw new Error('there is no quorum');
     } catch (error) {
@@ -149,26 +153,9 @@ export async function sendBaseCopy(
   }
 }
 
-async function receiveFile(
-  peer: MessageStream,
-  path: string,
-  bytes: number,
-  stopped: AbortSignal,
-): Promise<void> {
-  const file = await open(path, 'wx', 0o600);
-  try {
-    for (let done = 0; done < bytes; ) {
-      stopped.throwIfAborted();
-      const piece = await inTime(
-        peer.take(Math.min(PIECE_BYTES, bytes - done)),
-        STALL_MS,
-        'a piece of the copy',
-      );
-      await file.appendFile(piece);
-      done += piece.length;
-      if (done % ARCHIVE_SYNC_BYTES === 0 || done === bytes) await file.datasync();
-    }
-  } finally {
-    await file.close();
+async function* piecesFrom(peer: MessageStream, bytes: number, stopped: AbortSignal): AsyncGenerator<Buffer> {
+  for (let left = bytes; left > 0; left -= PIECE_BYTES) {
+    stopped.throwIfAborted();
+    yield await inTime(peer.take(Math.min(PIECE_BYTES, left)), STALL_MS, 'a piece of the copy');
   }
 }

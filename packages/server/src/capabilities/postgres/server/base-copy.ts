@@ -1,6 +1,6 @@
 /** Takes a copy of a running server's files, as a compressed tar file, and makes a data directory from one. */
 
-import { createReadStream, createWriteStream } from 'node:fs';
+import { createReadStream } from 'node:fs';
 import { chmod, open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -10,7 +10,7 @@ import type { ArchiveFiles } from '../log/archive-files.ts';
 import type { ArchiveContent } from '../log/archive-image.ts';
 import { type BaseCopy, databaseOf } from '../log/log-state.ts';
 import { historyFile, parseHistory, parseLsn, type WalTimeline } from '../log/positions.ts';
-import { PIECE_BYTES } from '../settings/limits.ts';
+import { ARCHIVE_SYNC_BYTES, PIECE_BYTES } from '../settings/limits.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import { ANSWER, COPY, message, REQUEST, readRow } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
@@ -35,23 +35,51 @@ export function identify(server: ServerProcess): Promise<{ systemId: string; tim
 }
 
 /** The file is durable when this resolves. PostgreSQL verifies the checksum of each page that it copies. */
-export function takeBaseCopy(server: ServerProcess, path: string): Promise<BaseCopy> {
+export function takeBaseCopy(server: ServerProcess, path: string, signal?: AbortSignal): Promise<BaseCopy> {
   return server.withConnection(async (connection) => {
     const rows: string[][] = [];
-    const file = createWriteStream(path, { mode: 0o600, flush: true });
-    await pipeline(tarPieces(connection, rows), baseCompressor(), file);
+    const compressor = baseCompressor();
+    signal?.throwIfAborted();
+    signal?.addEventListener('abort', () => connection.close());
+    const bytes = await pipeline(tarPieces(connection, rows), compressor, (pieces) =>
+      writeBaseCopy(path, pieces),
+    );
     const [start, timeline] = rows[0] ?? [];
     const [end] = rows.at(-1) ?? [];
     if (start === undefined || end === undefined)
       throw new Error('PostgreSQL has sent a base copy without its positions');
     return {
-      bytes: file.bytesWritten,
+      bytes,
+      unpackedBytes: compressor.bytesWritten,
       timeline: Number(timeline),
       startLsn: parseLsn(start),
       endLsn: parseLsn(end),
       takenAtMs: Date.now(),
     };
   }, REPLICATION);
+}
+
+/** Syncs in steps, because one large sync would hold up the journal. Resolves to the size when the file is durable. */
+export async function writeBaseCopy(path: string, pieces: AsyncIterable<Uint8Array>): Promise<number> {
+  const file = await open(path, 'w', 0o600);
+  try {
+    let bytes = 0;
+    for await (const piece of pieces) {
+      await file.writeFile(piece);
+      bytes += piece.length;
+      if (bytes % ARCHIVE_SYNC_BYTES < piece.length) await file.datasync();
+    }
+    await file.sync();
+    return bytes;
+  } finally {
+    await file.close();
+  }
+}
+
+/** The checksum of gzip shows whether the file was sound at the member that has sent it. */
+export function verifyBaseCopy(path: string, signal: AbortSignal): Promise<void> {
+  const file = createReadStream(path, { highWaterMark: UNPACKED_BYTES });
+  return pipeline(file, createGunzip({ chunkSize: UNPACKED_BYTES }).resume(), { signal });
 }
 
 export function baseCompressor(): Gzip {

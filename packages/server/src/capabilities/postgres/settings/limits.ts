@@ -1,9 +1,7 @@
 /** Limits and intervals of replicated PostgreSQL. */
-import { totalmem } from 'node:os';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
-const MEMORY_BYTES = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 
 /** Bytes of a base copy or of WAL that are read or sent at once. */
 export const PIECE_BYTES = 64 * KIB;
@@ -31,19 +29,29 @@ export const ARCHIVE_QUEUED_BYTES_MAX = 128 * MIB;
 /** A primary syncs its files this often, to learn of failed writes. This is PostgreSQL's usual time between checkpoints. */
 export const PRIMARY_SYNC_MS = 300_000;
 
-/** A snapshot may be the whole database, so this group keeps more of its log than others. The log is in memory. */
+/** A bulk load leaves members behind, so this group keeps more of its log than others. The log is in memory. */
 export const LOG_TRIMMING = {
   logBytesMax: 128 * MIB,
   catchUpEntries: 200_000,
-  laggardLogBytesMax: Math.max(512 * MIB, MEMORY_BYTES / 8),
+  laggardLogBytesMax: 256 * MIB,
 };
 
-/** A new base copy is due after this much WAL, or after this share of the old copy's size if that is more. */
-export const REBASE_AFTER = {
-  archive: { walBytes: 128 * MIB, share: 1 },
-  backup: { walBytes: 32 * MIB, share: 1 / 16 },
+/** A member that is behind the log fetches another member's archive. */
+export const TRANSFER = {
+  pieceBytes: 256 * KIB,
+  /** A killed member fetches at most this much a second time. */
+  roundBytes: 32 * MIB,
+  /** The source keeps what is left for this long after the last piece. */
+  holdMs: 300_000,
+  /** For weighing the wait for a silent source against beginning anew. */
+  usualBytesPerMs: 20_000,
 } as const;
-/** It is also due after this many timelines, because a standby fetches a whole segment for each. */
+
+/** However little the data compresses, an archive may have this much WAL, and this share of its base copy. */
+export const WAL_ALLOWANCE_MIN = { bytes: 512 * MIB, share: 1 / 8 } as const;
+/** A backup takes a new base copy after this much WAL, or after this share of the old copy's size if that is more. */
+export const BACKUP_REBASE_AFTER = { walBytes: 32 * MIB, share: 1 / 16 } as const;
+/** A small copy is also due after this many timelines, because a standby fetches a whole segment for each. */
 export const REBASE_TIMELINES = 8;
 /** Before a copy for a backup, a standby may replay for this long. */
 export const REBASE_REPLAY_MS = 60_000;
