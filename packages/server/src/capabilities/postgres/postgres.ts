@@ -347,6 +347,14 @@ function databaseFindings({ primary, members }: PostgresStatus, without: readonl
       : degraded(`PostgreSQL at ${name} is ${role}.`, remedy);
   });
   findings.push(...buildFindings(left, primary));
+  if (members.some(({ role }) => role === 'upgrading'))
+    return [
+      failure(
+        'PostgreSQL is being upgraded, and takes no writes.',
+        '`synod postgres upgrade` shows the progress.',
+      ),
+      ...findings,
+    ];
   if (primary === undefined) return [failure('PostgreSQL has no primary.', remedy), ...findings];
   if (without.includes(primary) && !left.some(({ role }) => role === 'standby'))
     return [failure(`No standby of PostgreSQL is ready to take over from ${primary}.`, remedy), ...findings];

@@ -6,6 +6,8 @@ import { connectAsOperator, type DatabaseUrlOption, databaseUrl } from './databa
 export async function showStatus(options: DatabaseUrlOption & { readonly json?: boolean }): Promise<void> {
   const status = await askMember<PostgresStatus>(options, { kind: 'status' });
   process.stdout.write(options.json === true ? `${JSON.stringify(status)}\n` : statusText(status));
+  if (status.members.some(({ role }) => role === 'upgrading'))
+    throw new Error('no primary serves during the upgrade. "synod postgres upgrade" shows its progress');
   if (status.primary === undefined)
     throw new Error('no primary serves. A majority of the members must run and reach each other');
 }

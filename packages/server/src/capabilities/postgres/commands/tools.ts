@@ -39,6 +39,12 @@ export function addTools(program: Command): void {
     .option('--follow', 'then append new WAL every second, until Ctrl-C')
     .addHelpText('after', examples('backup monday.backup', 'backup monday.backup --follow'))
     .action((file, options) => run(async () => (await import('./backup.ts')).backUp(file, options)));
+  online('upgrade', 'take the database to a later major version; it is closed meanwhile')
+    .option('--check', 'only check the members and the database, which disturbs no client')
+    .option('--to <major>', 'such as 18 (default: the latest that all members have)')
+    .option('--no-rehearsal', 'do not first load the schema into an empty database of the new version')
+    .addHelpText('after', examples('upgrade --check', 'upgrade --to 18'))
+    .action((options) => run(async () => (await import('./upgrade.ts')).upgrade(options)));
   online('psql', 'run psql, or a small SQL shell if psql is not installed')
     .argument('[arguments...]', 'for psql; the small shell knows only -c SQL')
     .allowUnknownOption()

@@ -1,5 +1,6 @@
 /** What `synod postgres` asks a member, on a connection that has logged in as a superuser of PostgreSQL. */
 import type { PostgresReport } from '../roles/peers.ts';
+import type { UpgradeOrder, UpgradeProgress } from '../upgrade/attempt.ts';
 
 /** A startup message with this parameter asks for the member itself. The value is the version of the requests. */
 export const OPERATOR_PARAMETER = 'synod_operator';
@@ -10,6 +11,10 @@ export type OperatorRequest =
   | { readonly kind: 'status' }
   /** Answered by the name of the new primary. */
   | { readonly kind: 'handOver'; readonly to: string | undefined }
+  /** Answered by an UpgradeProgress as soon as the attempt has begun. */
+  | ({ readonly kind: 'upgrade' } & UpgradeOrder)
+  /** Answered by an UpgradeView. */
+  | ({ readonly kind: 'upgradeProgress' | 'cancelUpgrade' } & Pick<UpgradeProgress, 'id' | 'member'>)
   /** Answered by the records of an image, the end of the copy, and a BackupPosition. */
   | { readonly kind: 'backup'; readonly since: BackupPosition | undefined };
 

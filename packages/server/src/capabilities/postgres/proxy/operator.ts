@@ -43,6 +43,8 @@ const NEEDS_SUPERUSER = new SqlFailure(
   'this command needs a superuser, such as postgres',
 );
 
+const upgrades = () => import('../upgrade/questions.ts');
+
 export class OperatorDesk {
   private readonly router: PrimaryRouter;
   private readonly service: CoordinationService;
@@ -69,7 +71,10 @@ export class OperatorDesk {
       this.audit?.({ ...from, action: SIGN_IN, target: { user }, outcome: code ? 'denied' : 'failed', code });
       throw error;
     });
-    const answerAudited = async (request: OperatorRequest, work: Promise<unknown>): Promise<void> => {
+    const answerAudited = async (
+      request: { kind: string; to?: string | undefined },
+      work: Promise<unknown>,
+    ): Promise<void> => {
       const outcome = await work.then(
         () => 'ok' as const,
         () => 'failed' as const,
@@ -83,6 +88,17 @@ export class OperatorDesk {
       if (request.kind === 'status') client.sendJson(await this.status());
       else if (request.kind === 'handOver') await answerAudited(request, this.handOver(request.to));
       else if (request.kind === 'backup') await answerAudited(request, this.backUp(client, request.since));
+      else if (request.kind === 'upgrade') {
+        const action = request.isCheck ? 'checkUpgrade' : 'upgrade';
+        const names = await this.names();
+        await answerAudited(
+          { kind: action, to: request.major?.toString() },
+          (await upgrades()).beginUpgrade(this.router, request, names),
+        );
+      } else if (request.kind === 'cancelUpgrade')
+        await answerAudited(request, (await upgrades()).viewUpgrade(this.router, 'cancel', request));
+      else if (request.kind === 'upgradeProgress')
+        client.sendJson(await (await upgrades()).viewUpgrade(this.router, 'progress', request));
       else throw new SqlFailure(SQL_STATE.notSupported, 'this member does not know the request');
     }
   }
@@ -129,7 +145,7 @@ export class OperatorDesk {
   ): Promise<void> {
     const { supervisor } = this.router;
     await supervisor.parts.changes.until(
-      () => supervisor.standby !== undefined || client.stream.destroyed,
+      () => supervisor.standby !== undefined || supervisor.role === 'upgrading' || client.stream.destroyed,
       supervisor.patienceMs,
     );
     if (supervisor.standby === undefined)
@@ -188,7 +204,8 @@ export class OperatorDesk {
     if (founded === undefined || content.base === undefined)
       throw new SqlFailure(SQL_STATE.cannotConnectNow, 'the database is still being created. Try again');
     const database = { ...founded, initialPassword: undefined };
-    const state = { ...content.state, database, slots: undefined };
+    // Without its seed, an upgrade under way stays out of the backup.
+    const state = { ...content.state, database, slots: undefined, seedBytes: 0 };
     const position = {
       database: `${database.systemId}/${database.foundedLsn}${database.lineage ?? ''}`,
       timeline: lastTimeline(database).id,
@@ -201,7 +218,7 @@ export class OperatorDesk {
       if (since.database !== position.database || lsn === undefined)
         throw new SqlFailure(
           SQL_STATE.wrongState,
-          'the member does not have the WAL that continues this backup. Begin a new backup',
+          `the member does not have the WAL that continues this backup${since.database === position.database ? '' : ', because the database was upgraded or replaced'}. Begin a new backup`,
         );
       records = continuedImage(files, state, lsn, since.timeline === position.timeline);
     }

@@ -20,6 +20,8 @@ export interface SessionUpstream {
 type ForSession = Extract<PostgresPeerRequest, { kind: 'session' | 'rewind' }>;
 type Question = Exclude<PostgresPeerRequest, ForSession | { kind: 'base' | 'archive' }>;
 
+const UPGRADING = 'the database is being upgraded to a new major version of PostgreSQL. Connect again later';
+
 export class PrimaryRouter {
   readonly supervisor: Supervisor;
 
@@ -29,9 +31,13 @@ export class PrimaryRouter {
 
   /** Waits for a primary. @throws SqlFailure (as a rejection) */
   toPrimary(client: Duplex, startup: StartupRequest, moved?: MovedSession): Promise<SessionUpstream> {
+    const major = this.supervisor.parts.archive.state.database?.major;
     return this.retry(client, async () => {
       const { archive, peers, self } = this.supervisor.parts;
       const { reign, primary = self, phase } = archive.state;
+      // A client has learnt the server's version at its login.
+      if (moved !== undefined && (phase === 'upgrading' || archive.state.database?.major !== major))
+        throw new SqlFailure(SQL_STATE.shutdown, UPGRADING);
       if (phase !== 'serving') throw new Error('a primary is being prepared');
       const request: SqlSessionRequest = { kind: 'session', reign, startup, moved };
       if (primary === self) return { stream: await this.openHere(request), reign };
@@ -90,6 +96,8 @@ export class PrimaryRouter {
         return this.supervisor.report();
       case 'position':
         return this.supervisor.fetcher.position(question.source);
+      case 'upgrade':
+        return (await import('../upgrade/questions.ts')).answerAboutUpgrade(this, question);
       case 'cancel':
         await this.supervisor.primary?.cancel(question.key);
         return null;
@@ -107,13 +115,14 @@ export class PrimaryRouter {
   }
 
   private async retry(client: Duplex, attempt: () => Promise<SessionUpstream>): Promise<SessionUpstream> {
-    const { changes, replica } = this.supervisor.parts;
+    const { archive, changes, replica } = this.supervisor.parts;
     const deadline = performance.now() + this.supervisor.patienceMs;
     for (;;) {
       try {
         return await attempt();
       } catch (error) {
         if (error instanceof SqlFailure && error.code !== SQL_STATE.cannotConnectNow) throw error;
+        if (archive.state.phase === 'upgrading') throw new SqlFailure(SQL_STATE.cannotConnectNow, UPGRADING);
         if (client.destroyed || performance.now() > deadline) {
           const reason =
             replica.status().leader === undefined

@@ -5,6 +5,7 @@ import type { BaseCopy } from '../log/log-state.ts';
 import type { MovedSession } from '../moving/session-state.ts';
 import type { BuildFacts } from '../server/builds.ts';
 import type { ArchiveRequest } from '../transfer/archive-source.ts';
+import type { UpgradeQuestion } from '../upgrade/questions.ts';
 import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import type { StartupRequest } from '../wire/messages.ts';
@@ -26,6 +27,8 @@ export type PostgresPeerRequest =
   | ArchiveRequest
   /** A witness asks. The answer is a BaseCopy, and its file follows. */
   | { readonly kind: 'base' }
+  /** From cluster version 10 on. */
+  | ({ readonly kind: 'upgrade' } & UpgradeQuestion)
   | { readonly kind: 'cancel'; readonly key: string }
   | { readonly kind: 'handOver'; readonly to: MemberId | undefined }
   /** After the answer, the stream carries a session of the members' role, from its login's answers on. */
@@ -43,6 +46,7 @@ export const ROLES = [
   'promoting',
   'primary',
   'recovering',
+  'upgrading',
 ] as const;
 
 export interface PostgresReport {

@@ -11,7 +11,7 @@ import type { PostgresReport } from './peers.ts';
 import { otherVoters, type RoleParts } from './role-parts.ts';
 
 export function reigns(role: PostgresReport['role'] | undefined): boolean {
-  return role === 'primary' || role === 'promoting' || role === 'recovering' || role === 'founding';
+  return ['primary', 'promoting', 'recovering', 'founding', 'upgrading'].includes(role ?? '');
 }
 
 /**
@@ -26,9 +26,15 @@ export async function steer(
   const { replica, archive, peers, self } = parts;
   const { role, transferring } = replica.status();
   if (role !== 'leader' || transferring || reigns(own.role) || !(await catchUp(replica))) return undefined;
-  const { reign, primary = self } = archive.state;
+  const { reign, primary = self, phase } = archive.state;
+  // A takeover would waste the upgrade, which keeps its machine busy.
+  const patienceMs = phase === 'upgrading' ? QUESTION_MS : SIGN_OF_LIFE_MS;
   // An election alone is no reason to end all sessions.
-  if (otherVoters(parts).includes(primary) && reigns((await peers.report(primary, SIGN_OF_LIFE_MS))?.role)) {
+  if (
+    otherVoters(parts).includes(primary) &&
+    phase !== 'upgraded' &&
+    reigns((await peers.report(primary, patienceMs))?.role)
+  ) {
     followPrimary(parts, primary);
     return undefined;
   }

@@ -4,6 +4,8 @@
  * up to a clean stop.
  */
 
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
 import type { CopyPurpose } from '../log/archive-trimming.ts';
@@ -30,7 +32,9 @@ import {
   TAKEOVER_LAG_BYTES_MAX,
   WATCH_MS,
 } from '../settings/limits.ts';
+import { UPGRADE_DIRECTORY } from '../settings/settings.ts';
 import { ArchiveFetcher } from '../transfer/archive-fetcher.ts';
+import type { UpgradeAttempt } from '../upgrade/attempt.ts';
 import { inTime } from '../waiting/changes.ts';
 import { DiskKeeper } from './disk-keeper.ts';
 import { finishFounding, found, hasRestored } from './founding.ts';
@@ -50,6 +54,8 @@ const FAILURES_BEFORE_REBUILD = 3;
 /** WAL in the archive still has to reach a standby's own WAL, and its tables. */
 const REPLAY_AMPLIFICATION = 2;
 
+const UPGRADED = new Error('the database was upgraded');
+
 const INTERRUPTIONS = {
   crashed: 'a process of PostgreSQL has crashed or was killed. Its log says which',
   cutOff: 'no quorum confirms this primary. Start or reconnect the other members',
@@ -65,6 +71,8 @@ export class Supervisor {
   /** The current run of the server once it has caught up. It stays through a promotion. */
   standby: Standby | undefined;
   primary: Primary | undefined;
+  /** This member's last attempt, also after its end. */
+  upgrade: UpgradeAttempt | undefined;
   /** Since the member started. */
   rebuilds = 0;
   /** Since the server last caught up. */
@@ -226,6 +234,7 @@ export class Supervisor {
         await this.runOnce();
       } catch (error) {
         if (stopped.aborted) break;
+        if (error === UPGRADED) continue;
         this.problem = (error as Error).message;
         this.become('waiting');
         log.warn(`starts PostgreSQL again: ${this.problem}`);
@@ -236,6 +245,7 @@ export class Supervisor {
       }
     }
     await this.disk.copying;
+    await this.upgrade?.ended;
   }
 
   private async runOnce(): Promise<void> {
@@ -273,6 +283,8 @@ export class Supervisor {
   private async prepareFiles({ systemId }: DatabaseFacts): Promise<void> {
     const { directory, archive, log, stopped } = this.parts;
     await directory.endOrphan();
+    if (existsSync(join(directory.path, UPGRADE_DIRECTORY)))
+      await (await import('../upgrade/workbench.ts')).removeWorkbenches(directory);
     if (directory.isTrusted(systemId) && (await directory.hasWholeSegments())) return;
     if (await this.rewinds()) return;
     this.become('rebuilding');
@@ -310,9 +322,17 @@ export class Supervisor {
       // The next primary needs it from its first moment.
       for (const member of otherVoters(this.parts)) tell(member, feedback);
     });
+    // PG15: a server of the old version gets no WAL of the new one, and is not promoted.
+    const endIfUpgraded = (): void => {
+      if (archive.state.database?.systemId === systemId) return;
+      feed.failure = UPGRADED;
+      feed.close();
+    };
+    this.parts.listeners.add(endIfUpgraded);
     let standby: Standby | undefined;
     try {
       await feed.listen(directory);
+      if (archive.state.database?.systemId !== systemId) throw UPGRADED;
       standby = new Standby(this.parts, feed);
       await standby.catchUp();
       await directory.trust(systemId);
@@ -320,6 +340,7 @@ export class Supervisor {
       if (reign === undefined) await standby.server.stop();
       else if (await this.lead(standby, reign).finally(() => reign.end())) await directory.trust(systemId);
     } finally {
+      this.parts.listeners.delete(endIfUpgraded);
       this.standby = undefined;
       this.become('waiting');
       await standby?.server.kill();
@@ -359,6 +380,7 @@ export class Supervisor {
   /** Resolves to whether the server has stopped with all of its WAL in the log, and its files are durable. */
   private async lead(standby: Standby, reign: Reign): Promise<boolean> {
     const { parts } = this;
+    standby.check();
     const timeline = await standby.promote(reign);
     const check = (): void => {
       parts.stopped.throwIfAborted();
@@ -396,7 +418,7 @@ export class Supervisor {
     this.become('primary');
     try {
       let isMarked = false;
-      while (this.successor === undefined && !this.isStopping) {
+      while (this.successor === undefined && !this.isStopping && !this.upgrade?.awaitsStopOf(primary)) {
         if (!isMarked && reign.acceptedLsn > 0) {
           parts.directory.markPrimary(databaseOf(parts.archive.state).systemId, timeline);
           isMarked = true;
@@ -420,6 +442,12 @@ export class Supervisor {
     } finally {
       this.primary = undefined;
       primary.close();
+    }
+    if (this.upgrade?.awaitsStopOf(primary)) {
+      this.standby = undefined;
+      this.become('upgrading');
+      await this.upgrade.proceed();
+      return false;
     }
     // The successor does not wait for the sync.
     this.become('waiting');

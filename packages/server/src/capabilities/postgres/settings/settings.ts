@@ -34,6 +34,8 @@ export function binDirectoryOf(given: string, workingDirectory: string): string 
 export const GROUP_NAME = 'postgres';
 /** In the group's directory. */
 export const INITIAL_PASSWORD_FILE = 'initial-password';
+/** In the server's directory. */
+export const UPGRADE_DIRECTORY = 'upgrade';
 
 /** The name of the role, the database and the replication slot that members use. Clients cannot use the role. */
 export const MEMBER_NAME = 'synod_member';

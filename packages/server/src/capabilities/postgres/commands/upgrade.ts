@@ -1,0 +1,140 @@
+/** `synod postgres upgrade`: has the primary upgrade the database, and follows that through whichever member answers. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
+import type { OperatorRequest, PostgresStatus } from '../proxy/operator-requests.ts';
+import { QUESTION_MS, WATCH_MS } from '../settings/limits.ts';
+import type { UpgradeProgress } from '../upgrade/attempt.ts';
+import { UNREACHABLE_MS } from '../upgrade/limits.ts';
+import type { UpgradeView } from '../upgrade/questions.ts';
+import type { SqlConnection } from '../wire/sql-connection.ts';
+import { connectAsOperator, type DatabaseUrl, type DatabaseUrlOption, databaseUrl } from './database-url.ts';
+
+interface Options extends DatabaseUrlOption {
+  readonly to?: string;
+  readonly check?: boolean;
+  readonly rehearsal: boolean;
+}
+
+const SHOWN_EVERY_BYTES = 256 * 2 ** 20;
+
+export async function upgrade(options: Options): Promise<void> {
+  const { to, check: isCheck = false, rehearsal: rehearses } = options;
+  if (to !== undefined && !/^[1-9]\d{0,2}$/.test(to))
+    throw new Error('--to must be a major version, such as 18');
+  const members = new AnyMember(databaseUrl(options));
+  try {
+    const major = to === undefined ? undefined : Number(to);
+    const attempt = await members.ask<UpgradeProgress>({ kind: 'upgrade', major, isCheck, rehearses });
+    if (!isCheck)
+      sayOnStderr(
+        'Ctrl-C cancels the upgrade until it is decided. If this command ends otherwise, the upgrade goes on.',
+      );
+    const decided = await untilDecided(members, attempt);
+    if (decided !== undefined) await untilServed(members, decided);
+  } finally {
+    members.close();
+  }
+}
+
+/** Undefined while the attempt runs, and while its deciding entry may still be accepted. */
+export function outcomeOf(
+  attempt: Pick<UpgradeProgress, 'reign' | 'fromMajor'>,
+  { major, reign, phase, progress }: UpgradeView,
+): 'upgraded' | UpgradeProgress['ending'] {
+  if (major > attempt.fromMajor) return 'upgraded';
+  if (reign > attempt.reign) return progress?.ending ?? { failure: 'The primary has changed or restarted' };
+  return phase === 'upgrading' ? undefined : progress?.ending;
+}
+
+/** Resolves to the new version, or to undefined if none was due. */
+async function untilDecided(members: AnyMember, attempt: UpgradeProgress): Promise<number | undefined> {
+  const { id, member, fromMajor } = attempt;
+  let kind: 'upgradeProgress' | 'cancelUpgrade' = 'upgradeProgress';
+  const cancel = (): void => {
+    kind = 'cancelUpgrade';
+    sayOnStderr('Cancelling. Another Ctrl-C ends this command without waiting for that.');
+  };
+  process.once('SIGINT', cancel);
+  for (const shown = { lines: 0, bytes: 0 }; ; await delay(WATCH_MS)) {
+    const asked: string = kind;
+    const view = await members.insist<UpgradeView>({ kind, id, member });
+    if (asked === kind && view.progress !== null) kind = 'upgradeProgress';
+    const lines = view.progress?.lines.slice(shown.lines) ?? [];
+    for (const line of lines) console.log(line);
+    shown.lines += lines.length;
+    if (view.seedBytes > shown.bytes + SHOWN_EVERY_BYTES) {
+      shown.bytes = view.seedBytes;
+      console.log(`Copied ${Math.floor(shown.bytes / 2 ** 20)} MiB.`);
+    }
+    const outcome = outcomeOf(attempt, view);
+    if (outcome === undefined) continue;
+    process.off('SIGINT', cancel);
+    if (outcome === 'upgraded') return view.major;
+    if (outcome.failure === undefined) return undefined;
+    throw new Error(
+      `the database stays at PostgreSQL ${fromMajor} with all its data. You can run the command again.\n${outcome.failure}`,
+    );
+  }
+}
+
+/** Does not wait for a standby that is down or has a problem. */
+async function untilServed(members: AnyMember, major: number): Promise<void> {
+  console.log(`Decided: the database has PostgreSQL ${major}. The members unpack it.`);
+  for (const shown = new Set<string>(); ; await delay(WATCH_MS)) {
+    const { primary, members: all } = await members.insist<PostgresStatus>({ kind: 'status' });
+    const late = all.filter(({ role, version = '' }) =>
+      role === 'primary' || role === 'standby' ? Number.parseInt(version, 10) !== major : role !== 'witness',
+    );
+    const troubles = late.flatMap(({ name, role, problem }) => {
+      if (role === 'unreachable') return `${name} does not answer. It follows when it is back.`;
+      return problem === undefined ? [] : `${name}: ${problem}`;
+    });
+    for (const line of [
+      ...troubles,
+      ...(primary === undefined ? [] : [`${primary} is the primary, and serves.`]),
+    ]) {
+      if (!shown.has(line)) console.log(line);
+      shown.add(line);
+    }
+    if (primary !== undefined && troubles.length === late.length) break;
+  }
+  console.log('The upgrade is complete. Take a new backup: earlier ones need the old version’s programs.');
+}
+
+/** Keeps its connection, because a member checks a password only while its PostgreSQL runs. */
+class AnyMember {
+  private url: DatabaseUrl;
+  private connection: SqlConnection | undefined;
+
+  constructor(url: DatabaseUrl) {
+    this.url = url;
+  }
+
+  async ask<Answer>(request: OperatorRequest): Promise<Answer> {
+    this.connection ??= await connectAsOperator(this.url);
+    this.connection.sendJson(request);
+    return this.connection.nextJson();
+  }
+
+  async insist<Answer>(request: OperatorRequest): Promise<Answer> {
+    for (const deadline = performance.now() + UNREACHABLE_MS; ; await delay(QUESTION_MS))
+      try {
+        return await this.ask(request);
+      } catch (error) {
+        const { message } = error as Error;
+        if (performance.now() > deadline)
+          throw new Error(
+            `${message}. The upgrade may go on. Run the command again, or see "synod postgres status"`,
+          );
+        if (this.connection !== undefined) sayOnStderr(`synod postgres: ${message}. Connecting again.`);
+        this.close();
+        const { hosts } = this.url;
+        this.url = { ...this.url, hosts: [...hosts.slice(1), ...hosts.slice(0, 1)] };
+      }
+  }
+
+  close(): void {
+    this.connection?.close();
+    this.connection = undefined;
+  }
+}

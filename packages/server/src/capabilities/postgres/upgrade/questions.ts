@@ -1,0 +1,109 @@
+/** What the command and the members ask about an upgrade. The attempt lives at the primary, so it outlasts any connection. */
+import { type MemberId, unreachable } from '@synod/consensus';
+import { databaseOf, type WalLogState } from '../log/log-state.ts';
+import type { PrimaryRouter } from '../proxy/router.ts';
+import { catchUp } from '../replication/reign.ts';
+import { availableMajors } from '../server/programs.ts';
+import { QUESTION_MS, STALL_MS } from '../settings/limits.ts';
+import { UpgradeAttempt, type UpgradeOrder, type UpgradeProgress } from './attempt.ts';
+import { tryVersion, type UpgradeNeeds } from './member-checks.ts';
+
+/** The cluster version from which all members know these questions, and the entries of an upgrade. */
+const UPGRADE_VERSION = 10;
+
+export type UpgradeQuestion =
+  | { readonly about: 'majors' }
+  | { readonly about: 'trial'; readonly needs: UpgradeNeeds }
+  | {
+      readonly about: 'begin';
+      readonly order: UpgradeOrder;
+      readonly names: Readonly<Record<string, string>>;
+    }
+  | { readonly about: 'progress' | 'cancel'; readonly id: string };
+
+/** The log's state is read from a quorum, after the progress. */
+export interface UpgradeView extends Pick<WalLogState, 'reign' | 'phase' | 'seedBytes'> {
+  readonly major: number;
+  /** Null: its member does not answer, or has restarted. */
+  readonly progress: UpgradeProgress | null;
+}
+
+export async function answerAboutUpgrade(router: PrimaryRouter, question: UpgradeQuestion): Promise<unknown> {
+  const { parts, upgrade } = router.supervisor;
+  switch (question.about) {
+    case 'majors':
+      return availableMajors(parts.settings);
+    case 'trial':
+      await tryVersion(parts, question.needs);
+      return null;
+    case 'begin':
+      return attemptFor(router, question).progress;
+    case 'progress':
+    case 'cancel':
+      if (upgrade === undefined) return null;
+      if (upgrade.progress.id !== question.id)
+        return {
+          ...upgrade.progress,
+          lines: [],
+          ending: { failure: 'Another attempt has begun since this one ended' },
+        };
+      if (question.about === 'cancel') upgrade.abort('The upgrade was cancelled');
+      return upgrade.progress;
+    default:
+      return unreachable(question);
+  }
+}
+
+/** At any member: has the primary begin an attempt, or joins the one under way. */
+export async function beginUpgrade(
+  router: PrimaryRouter,
+  order: UpgradeOrder,
+  names: ReadonlyMap<MemberId, string>,
+): Promise<unknown> {
+  const { archive, changes, clusterVersion, self } = router.supervisor.parts;
+  if (clusterVersion() < UPGRADE_VERSION)
+    throw new Error(`this needs cluster version ${UPGRADE_VERSION}. Upgrade Synod on all members first`);
+  await changes.until(
+    () => archive.state.phase !== 'claimed' && archive.state.phase !== 'upgraded',
+    STALL_MS,
+  );
+  const question = { kind: 'upgrade', about: 'begin', order, names: Object.fromEntries(names) } as const;
+  return router.ask(archive.state.primary ?? self, question, STALL_MS);
+}
+
+/** At any member. */
+export async function viewUpgrade(
+  router: PrimaryRouter,
+  about: 'progress' | 'cancel',
+  { id, member }: Pick<UpgradeProgress, 'id' | 'member'>,
+): Promise<UpgradeView> {
+  const { archive, replica, clusterVersion } = router.supervisor.parts;
+  const { voters, learners } = replica.status().membership;
+  const mayKnow = clusterVersion() >= UPGRADE_VERSION && [...voters, ...learners].includes(member);
+  const progress = mayKnow
+    ? await router.ask(member, { kind: 'upgrade', about, id }, QUESTION_MS).catch(() => null)
+    : null;
+  const copy = structuredClone(progress) as UpgradeProgress | null;
+  if (!(await catchUp(replica))) throw new Error('this member reaches no quorum');
+  const { reign, phase, seedBytes } = archive.state;
+  return { reign, phase, seedBytes, major: databaseOf(archive.state).major, progress: copy };
+}
+
+function attemptFor(
+  router: PrimaryRouter,
+  { order, names }: Extract<UpgradeQuestion, { about: 'begin' }>,
+): UpgradeAttempt {
+  const { supervisor } = router;
+  const { upgrade, primary, standby } = supervisor;
+  if (upgrade !== undefined && upgrade.progress.ending === undefined) {
+    const { isCheck, major } = upgrade.order;
+    if (isCheck === order.isCheck && major === (order.major ?? major)) return upgrade;
+    throw new Error(
+      `another ${isCheck ? 'check' : 'upgrade'} is under way. To follow it, run "synod postgres upgrade${isCheck ? ' --check' : ''}"`,
+    );
+  }
+  if (primary === undefined || standby === undefined)
+    throw new Error('no primary serves. See "synod postgres status", and try again');
+  supervisor.upgrade = new UpgradeAttempt(router, { primary, server: standby.server }, order, names);
+  return supervisor.upgrade;
+}
