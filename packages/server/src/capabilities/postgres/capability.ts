@@ -2,6 +2,7 @@
 
 import type { Capability } from '../../host/contract/capability.ts';
 import type { ClientCredentials } from '../../host/contract/managed.ts';
+import { commandsOf } from '../../terminal/commands/client-command.ts';
 import { devDatabaseUrl } from './commands/dev-password.ts';
 import { configurePostgres, POSTGRES_FLAGS } from './flags.ts';
 import type { PostgresSettings } from './settings/settings.ts';
@@ -13,6 +14,9 @@ export const postgres: Capability<PostgresSettings> = {
   clientCertificates: { postgres: 'unusual' },
   configure: configurePostgres,
   tools: { names: ['postgres'], load: async () => (await import('./commands/tools.ts')).addTools },
+  commands: commandsOf(() => import('./undo/undo-command.ts'), {
+    'undo postgres': ['undoPostgres', 'open the database as it was at an earlier time'],
+  }),
   helpLines: [['postgres', 'run SQL, and operate PostgreSQL']],
   dev: {
     ports: [

@@ -15,6 +15,7 @@ import { degraded, failure, type HealthFinding, membersOf } from '../../host/hea
 import type { BasicHost } from '../../host/host.ts';
 import { secretsQuestion } from '../../host/old-secrets.ts';
 import { ArchiveBackup, REPLAYS_DIRECTORY } from './backup/archive-backup.ts';
+import { WalHold } from './backup/wal-hold.ts';
 import type { WalArchive } from './log/archive.ts';
 import { openArchive, openArchiveGroup } from './log/archive-group.ts';
 import { diskOfGroup } from './log/database-group.ts';
@@ -37,6 +38,7 @@ import { ServerDirectory } from './server/server-directory.ts';
 import { DRAIN_MS, PRIMARY_WAIT_MS, RETRY_LAST_MS, WATCH_MS } from './settings/limits.ts';
 import { GROUP_NAME, type PostgresSettings, walSizesFor } from './settings/settings.ts';
 import { snapshotReceivers } from './transfer/archive-source.ts';
+import { ArchiveDesk } from './undo/archive-desk.ts';
 import { Changes } from './waiting/changes.ts';
 import type { MessageStream } from './wire/message-stream.ts';
 import { OPENING, readStartup, type StartupRequest } from './wire/messages.ts';
@@ -47,6 +49,8 @@ export class Postgres implements RunningCapability {
   private readonly listeners: readonly [toPrimary: SqlPorts, toOwnCopy: SqlPorts];
   private readonly peers: PostgresPeers;
   private readonly passwords: PasswordRotation;
+  private readonly hold: WalHold;
+  private readonly archiveDesk: ArchiveDesk;
   private readonly changes = new Changes();
   private readonly logListeners = new Set<() => void>();
   private readonly stopping = new AbortController();
@@ -70,6 +74,8 @@ export class Postgres implements RunningCapability {
     this.settings = settings;
     this.peers = new PostgresPeers(host.streams);
     this.passwords = new PasswordRotation(host);
+    this.hold = new WalHold(host);
+    this.archiveDesk = new ArchiveDesk(host, () => this.running?.router.supervisor.parts);
     const portsFor = (urls: readonly string[], isForReads: boolean): SqlPorts =>
       new SqlPorts({
         host,
@@ -117,6 +123,7 @@ export class Postgres implements RunningCapability {
       () => this.sessions.size,
     );
     this.passwords.follow();
+    this.hold.follow(this.stopping.signal);
     this.host.follow(setupModule, (state) => {
       this.setups = state;
     });
@@ -139,6 +146,8 @@ export class Postgres implements RunningCapability {
   backup(underWay: BackupUnderWay): BackupShare {
     const parts = {
       groups: this.host.groups,
+      hold: this.hold,
+      desk: this.archiveDesk,
       running: () => this.running?.router.supervisor.parts,
       readArchive: () => this.openArchive(),
     };
@@ -200,6 +209,7 @@ export class Postgres implements RunningCapability {
 
   private openArchive(): WalArchive | undefined {
     return openArchive(this.host.groups, this.home, {
+      heldFromLsn: (content) => this.hold.heldFromLsn(content),
       changed: (isOnlyWal) => this.logChanged(isOnlyWal),
       receivers: snapshotReceivers(this.host, this.peers),
     });

@@ -32,6 +32,17 @@ export interface PartHead {
   readonly estimatedBytes: number;
   /** About how much a small change costs in the next backup. A power of two. */
   readonly chunkBytes: number;
+  /** The part continues a log. It outlasts its scheduled backup for as long as an older one is kept (B9). */
+  readonly span?: BackupSpan | undefined;
+}
+
+export interface BackupSpan {
+  /** Positions can be compared only within one log of one cluster. */
+  readonly log: string;
+  readonly from: number;
+  readonly to: number;
+  /** A later branch of the log may replace the end of this one. */
+  readonly branch: number;
 }
 
 /** A stream of bytes, as it was at the capture. Parts are read and restored in their order. */

@@ -10,25 +10,38 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import type { Groups } from '../../../engine/groups/groups-api.ts';
-import type { BackupShare, BackupUnderWay, CapturedPart } from '../../../host/contract/backup.ts';
+import type { BackupShare, BackupSpan, BackupUnderWay, CapturedPart } from '../../../host/contract/backup.ts';
 import { PATIENCE_MS } from '../../../host/service-calls.ts';
 import { WalArchive } from '../log/archive.ts';
 import type { ArchiveFiles } from '../log/archive-files.ts';
-import { continuedImage, imageOfEntries } from '../log/archive-image.ts';
-import { type BaseCopy, foundedDatabase } from '../log/log-state.ts';
+import { continuedImage, imageOfEntries, walRecords } from '../log/archive-image.ts';
+import {
+  type BaseCopy,
+  type DatabaseFacts,
+  databaseOf,
+  foundedDatabase,
+  lastTimeline,
+} from '../log/log-state.ts';
 import { segmentStart } from '../log/positions.ts';
 import { catchUp } from '../replication/reign.ts';
 import { hasRestored } from '../roles/founding.ts';
 import type { RoleParts } from '../roles/role-parts.ts';
 import { PIECE_BYTES, WATCH_MS } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
+import { type ArchiveDesk, type OfferedArchive, piecesOf } from '../undo/archive-desk.ts';
+import { logOf, type WalHold } from './wal-hold.ts';
 
 export interface ArchiveFacts {
   readonly appliedIndex: number;
   readonly base: BaseCopy;
 }
 
+/** Of the WAL since the base copy. Backups of earlier releases have none. */
+export type WalPartFacts = Pick<DatabaseFacts, 'timelines'>;
+
 export interface ArchiveBackupParts {
+  readonly hold: WalHold;
+  readonly desk: ArchiveDesk;
   readonly groups: Groups;
   /** Undefined while the group is not open. */
   running(): RoleParts | undefined;
@@ -48,6 +61,8 @@ export class ArchiveBackup implements BackupShare {
   private readonly group: string;
   private hasQuorum = true;
   private stored: WalArchive | undefined;
+  /** A member that has the WAL since the last backup, if this one lacks it, as a new member does. */
+  private lender: OfferedArchive | undefined;
 
   constructor(parts: ArchiveBackupParts, underWay: BackupUnderWay) {
     this.parts = parts;
@@ -66,6 +81,7 @@ export class ArchiveBackup implements BackupShare {
       groups.list().some(({ name }) => name === this.group) && groups.faultOf(this.group) === undefined;
     if (running === undefined && isUp && this.underWay.takesStored) this.stored = this.parts.readArchive();
     this.hasQuorum = running === undefined ? this.stored === undefined : await catchUpPatiently(running);
+    if (this.hasQuorum && running !== undefined) await this.findLender(running.archive);
     if (this.hasQuorum) return [];
     if (this.archive !== undefined && !foundedDatabase(this.archive.state)) await this.replayJournal();
     return [this.group];
@@ -94,6 +110,7 @@ export class ArchiveBackup implements BackupShare {
     // After a start without a quorum, much WAL may be only in the journal.
     const later = (this.hasQuorum ? [] : this.parts.groups.entriesAfter(this.group, appliedIndex)) ?? [];
     const fromLsn = segmentStart(base.startLsn);
+    const span = { log: logOf(database), from: fromLsn, to: state.endLsn, branch: lastTimeline(database).id };
     return [
       {
         name: 'postgres base copy',
@@ -104,6 +121,9 @@ export class ArchiveBackup implements BackupShare {
       },
       {
         name: 'postgres WAL',
+        facts: { timelines: database.timelines } satisfies WalPartFacts,
+        // Entries that no quorum has confirmed are no part of the database's history.
+        span: this.hasQuorum ? span : undefined,
         estimatedBytes: state.endLsn - fromLsn,
         chunkBytes: PIECE_BYTES,
         runs: () => [
@@ -111,7 +131,40 @@ export class ArchiveBackup implements BackupShare {
           { read: () => imageOfEntries(state, later) },
         ],
       },
+      ...(this.hasQuorum ? this.earlierWal(archive, span) : []),
     ];
+  }
+
+  /** The WAL between the last scheduled backup and the base copy. A restore does not read it. */
+  private earlierWal({ content, files }: WalArchive, later: BackupSpan): CapturedPart[] {
+    const { hold, desk } = this.parts;
+    const to = later.from;
+    const fits = ({ state }: OfferedArchive) => logOf(databaseOf(state)) === later.log && state.endLsn >= to;
+    const lender = this.lender !== undefined && fits(this.lender) ? this.lender : undefined;
+    const from = Math.max(hold.wantedLsn(content), (lender ?? content).firstLsn);
+    if (from >= to) return [];
+    const read = () =>
+      lender
+        ? piecesOf(desk.read, lender, { from, to })
+        : walRecords(files, { ...content.state, endLsn: to }, from);
+    const span = { ...later, from, to };
+    return [
+      {
+        name: 'earlier postgres WAL',
+        span,
+        estimatedBytes: to - from,
+        chunkBytes: PIECE_BYTES,
+        runs: () => [{ read }],
+      },
+    ];
+  }
+
+  private async findLender(archive: WalArchive): Promise<void> {
+    const { hold, desk } = this.parts;
+    await hold.refresh();
+    const wantedLsn = hold.wantedLsn(archive.content);
+    if (wantedLsn < archive.content.firstLsn)
+      this.lender = (await desk.offers({})).archives.find(({ firstLsn }) => firstLsn <= wantedLsn);
   }
 
   private get archive(): WalArchive | undefined {

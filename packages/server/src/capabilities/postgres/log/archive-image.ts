@@ -168,7 +168,7 @@ function* stagedRecords(files: ArchiveFiles, { phase, reign, seedBytes }: WalLog
     );
 }
 
-function* walRecords(files: ArchiveFiles, state: WalLogState, fromLsn: number): Generator<Buffer> {
+export function* walRecords(files: ArchiveFiles, state: WalLogState, fromLsn: number): Generator<Buffer> {
   for (let lsn = fromLsn; lsn < state.endLsn; ) {
     const { place, bytes } = files.readWal(databaseOf(state), lsn, state.endLsn);
     yield encodeRecord({ kind: 'wal', ...place }, bytes);

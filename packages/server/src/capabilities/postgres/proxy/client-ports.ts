@@ -110,7 +110,8 @@ export class SqlPorts {
   }
 }
 
-async function negotiate(client: MessageStream, offer: Offer): Promise<Buffer | 'tls'> {
+/** Resolves to the client's first real message, unless TLS begins. */
+export async function negotiate(client: MessageStream, offer: Offer): Promise<Buffer | 'tls'> {
   const first = await client.take(1);
   client.stream.unshift(first);
   if (offer.tls && isTlsStart(first)) return 'tls';

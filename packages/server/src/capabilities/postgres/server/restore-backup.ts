@@ -1,9 +1,9 @@
-/** Turns a backup into a stopped database, from which a new cluster is founded. */
+/** Replays a backup: into a stopped database from which a new cluster is founded, or for `synod undo postgres`. */
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
+import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
 import { MalformedBytes } from '@synod/consensus';
 import { syncPath } from '@synod/network/files/durable-files.ts';
 import { ArchiveFiles } from '../log/archive-files.ts';
@@ -11,7 +11,7 @@ import { type ArchiveContent, ArchiveImageReader, BACKUP_MAGIC } from '../log/ar
 import { type BaseCopy, databaseOf, lastTimeline } from '../log/log-state.ts';
 import { lsnText, SEGMENT_BYTES, segmentName, segmentStart, timelineAfter } from '../log/positions.ts';
 import { isUnfinishedRecord } from '../log/wal-tail.ts';
-import { RETRY_FIRST_MS, STALL_MS } from '../settings/limits.ts';
+import { RETRY_FIRST_MS } from '../settings/limits.ts';
 import type { ServerParameters } from '../settings/settings.ts';
 import { identify, unpackBaseCopy } from './base-copy.ts';
 import { findPrograms, type ProgramChoice } from './programs.ts';
@@ -52,19 +52,9 @@ export async function restoreDatabase({
   const files = new ArchiveFiles(join(aside, 'archive'));
   try {
     const content = await readBackup(file, files, warn);
-    const { endLsn } = content.state;
-    const database = databaseOf(content.state);
-    await directory.fit(database, choice);
-    const parameters = targetParameters(target, content.base);
-    await unpackBaseCopy(directory, files, content, () => {});
-    writeSegments(directory, files, content);
-    const lsn = await recover(directory, content, parameters);
-    const isToEnd = Object.keys(parameters).length === 0;
-    if (
-      isToEnd &&
-      !isUnfinishedRecord((at) => files.readWal(database, at, at + 4).bytes, { fromLsn: lsn, endLsn })
-    )
-      throw new Error(`the WAL in ${file} is damaged at ${lsnText(lsn)}. Take a backup at another member`);
+    await directory.fit(databaseOf(content.state), choice);
+    const { server, lsn } = await recoverArchive({ directory, files, content, target, check() {} });
+    await server.stop();
     await rm(files.directory, { recursive: true });
     await rename(aside, join(home, RESTORED_DIRECTORY));
     await syncPath(home);
@@ -76,11 +66,61 @@ export async function restoreDatabase({
   }
 }
 
+export type RecoverableContent = ArchiveContent & { readonly base: BaseCopy };
+
+export interface ArchiveRecovery {
+  readonly directory: ServerDirectory;
+  readonly files: ArchiveFiles;
+  readonly content: RecoverableContent;
+  readonly target: RecoveryTarget;
+  /** The WAL is known to have every commit before the target, so it may end there. */
+  readonly coversTarget?: true;
+  readonly parameters?: ServerParameters;
+  /** Ends the work by throwing. */
+  readonly check: () => void;
+}
+
+/** Resolves to a promoted server, which the caller stops, and to the position at which its recovery has ended. */
+export async function recoverArchive(
+  recovery: ArchiveRecovery,
+): Promise<{ server: ServerProcess; lsn: number }> {
+  const { directory, files, content, check } = recovery;
+  let target = targetParameters(recovery.target, content.base);
+  await unpackBaseCopy(directory, files, content, check);
+  await writeSegments(recovery);
+  await rm(join(directory.data, 'standby.signal'), { force: true });
+  directory.writeFile('data/recovery.signal', '');
+  let server = await promotedAt(recovery, target);
+  if (server === undefined && recovery.coversTarget) {
+    target = {};
+    server = await promotedAt(recovery, target);
+  }
+  if (server === undefined)
+    throw new Error(
+      'the backup has no commit after this target, or no point of this name. Leave the target out to restore all of it',
+    );
+  try {
+    const lsn = lastTimeline(await identify(server)).startLsn;
+    const read = (at: number): Buffer => files.readWal(databaseOf(content.state), at, at + 4).bytes;
+    if (
+      Object.keys(target).length === 0 &&
+      !isUnfinishedRecord(read, { fromLsn: lsn, endLsn: content.state.endLsn })
+    )
+      throw new Error(
+        `the WAL is damaged at ${lsnText(lsn)}. Choose an earlier target, or take a backup at another member`,
+      );
+    return { server, lsn };
+  } catch (error) {
+    await server.kill();
+    throw error;
+  }
+}
+
 async function readBackup(
   file: string,
   files: ArchiveFiles,
   warn: DatabaseRestore['warn'],
-): Promise<ArchiveContent & { readonly base: BaseCopy }> {
+): Promise<RecoverableContent> {
   const source = createReadStream(file);
   const reader = new ArchiveImageReader(files);
   try {
@@ -127,52 +167,56 @@ function timestampText(microseconds: number): string {
 }
 
 /** The first segment of a timeline repeats what its ancestors have in that segment. */
-function writeSegments(
-  directory: ServerDirectory,
-  files: ArchiveFiles,
-  { state, firstLsn }: ArchiveContent,
-): void {
+async function writeSegments({
+  directory,
+  files,
+  content: { state, firstLsn },
+  check,
+}: ArchiveRecovery): Promise<void> {
   const database = databaseOf(state);
   for (const { id, startLsn } of database.timelines) {
     const endLsn = timelineAfter(database.timelines, id)?.startLsn ?? state.endLsn;
-    for (let start = Math.max(firstLsn, segmentStart(startLsn)); start < endLsn; start += SEGMENT_BYTES)
+    for (let start = Math.max(firstLsn, segmentStart(startLsn)); start < endLsn; start += SEGMENT_BYTES) {
+      await nextTurn();
+      check();
       directory.writeFile(
         `data/pg_wal/${segmentName(id, start)}`,
         files.readSegment(database, start, endLsn),
       );
+    }
   }
 }
 
-async function recover(
-  directory: ServerDirectory,
-  { state }: ArchiveContent,
+/** Resolves to undefined if the WAL ends before the target. */
+async function promotedAt(
+  { directory, content, parameters, check }: ArchiveRecovery,
   target: ServerParameters,
-): Promise<number> {
-  await rm(join(directory.data, 'standby.signal'), { force: true });
-  directory.writeFile('data/recovery.signal', '');
+): Promise<ServerProcess | undefined> {
   const server = new ServerProcess(directory, {
-    // All WAL is in place, so there is nothing to fetch.
-    parameters: { ...target, restore_command: 'false', recovery_target_action: 'promote' },
-    capacitiesMin: databaseOf(state).capacities,
+    parameters: {
+      ...parameters,
+      ...target,
+      // All WAL is in place, so there is nothing to fetch.
+      restore_command: 'false',
+      recovery_target_action: 'promote',
+      // A subscription would take changes that its publisher then never sends again. No library with jobs is loaded.
+      max_logical_replication_workers: '0',
+    },
+    capacitiesMin: databaseOf(content.state).capacities,
     printed: () => {},
   });
-  const isRecovering = (): Promise<string> =>
+  const isRecovering = async (): Promise<string> =>
     server.withConnection((connection) => connection.value('select pg_is_in_recovery()')).catch(() => 't');
   try {
     while ((await isRecovering()) === 't') {
       await delay(RETRY_FIRST_MS);
+      check();
       server.checkRunning();
     }
-    const { timelines } = await identify(server);
-    // If this takes too long, the founder's start finishes it.
-    await server.stop(STALL_MS);
-    return lastTimeline({ timelines }).startLsn;
+    return server;
   } catch (error) {
-    if (!(error as Error).message.includes('before configured recovery target')) throw error;
-    throw new Error(
-      'the backup has no commit after this target, or no point of this name. Leave the target out to restore all of it',
-    );
-  } finally {
     await server.kill();
+    if ((error as Error).message.includes('before configured recovery target')) return undefined;
+    throw error;
   }
 }

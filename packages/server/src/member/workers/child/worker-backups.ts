@@ -40,12 +40,7 @@ export function backupCalls(
     backupCapture: (id, groups) =>
       reply(id, async (open) => {
         open.parts = open.share === undefined ? [] : await capture(await open.share, groups);
-        return open.parts.map(({ name, facts, estimatedBytes, chunkBytes }) => ({
-          name,
-          facts,
-          estimatedBytes,
-          chunkBytes,
-        }));
+        return open.parts.map(({ runs, ...head }) => head);
       }),
     backupRun: (id, part) =>
       reply(id, async (open) => {

@@ -83,7 +83,9 @@ async function write(order: BackupOrder, begun: BegunBackup, lock: RepositoryLoc
     if (last !== undefined) await known.learn(repository, last, sizes);
     for (const head of heads) {
       // A restore can then do without a lost pack by leaving one capability out.
-      if (head.capability !== parts.at(-1)?.capability) await packs.flush();
+      // A log outlasts the other parts, and must not keep their packs.
+      const before = parts.at(-1);
+      if (head.capability !== before?.capability || head.span?.log !== before.span?.log) await packs.flush();
       parts.push(await copier.copy(head));
     }
     await packs.flush();
@@ -169,8 +171,8 @@ class PartCopier {
     }
     if (this.page.length > 0) await this.endPage();
     this.estimatedBytes += head.estimatedBytes;
-    const { capability, name, facts } = head;
-    return { capability, name, facts, bytes: this.bytes - bytesBefore, recipe: this.recipe.splice(0) };
+    const { capability, name, facts, span } = head;
+    return { capability, name, facts, span, bytes: this.bytes - bytesBefore, recipe: this.recipe.splice(0) };
   }
 
   /** Pages end at places that depend on their content, so that unchanged ones are stored once. */

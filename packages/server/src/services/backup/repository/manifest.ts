@@ -1,6 +1,8 @@
 /** What describes one backup. It is written last, so a backup is whole or not there (docs/internals/spec/backup.md). */
+
 import { randomBytes } from 'node:crypto';
 import type { ProtocolName } from '@synod/consensus';
+import type { BackupSpan } from '../../../host/contract/backup.ts';
 
 /** What `synod backup list` shows. */
 export interface BackupSummary {
@@ -40,6 +42,7 @@ export interface StoredPart {
   readonly capability: string;
   readonly name: string;
   readonly facts?: unknown;
+  readonly span?: BackupSpan | undefined;
   readonly bytes: number;
   /** Each of these chunks is a list of the part's chunks, as JSON. */
   readonly recipe: readonly StoredChunk[];

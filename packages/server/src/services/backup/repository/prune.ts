@@ -1,5 +1,7 @@
 /** Removes backups, and the packs that no backup needs. */
+
 import { TargetRefusal } from '../backup-problem.ts';
+import { isLogNeeded, keepLog, keptLogPath, keptLogs } from './kept-logs.ts';
 import { type BackupSummary, summaryOf } from './manifest.ts';
 import { PACK_NAME } from './pack-writer.ts';
 import { type BackupRepository, DamagedFile, LockedBackup, packPath } from './repository.ts';
@@ -48,8 +50,12 @@ export async function pruneAfter(
 export async function prune(repository: BackupRepository, ids: readonly string[]): Promise<Pruned> {
   const removed: string[] = [];
   let refusal: string | undefined;
+  const labels = ids.length === 0 ? [] : await repository.listLabels();
+  const oldestKept = labels.find(({ id }) => !ids.includes(id))?.number ?? Infinity;
   for (const id of ids) {
-    refusal = await refusalOf(repository.forget(id));
+    const number = labels.find((label) => label.id === id)?.number ?? 0;
+    if (number > oldestKept) refusal = await refusalOf(keepLog(repository, id, number));
+    refusal ??= await refusalOf(repository.forget(id));
     // The target retains the younger backups too.
     if (refusal !== undefined) break;
     removed.push(id);
@@ -69,14 +75,24 @@ async function removeUnusedPacks(
     return { freedBytes, hindrance: 'another backup is being taken, or was killed in the last ten minutes' };
   const unused = await repository.packSizes();
   let hasOtherKeys = false;
-  for (const id of await repository.ids()) {
+  const backups = [];
+  for (const { id, number } of await repository.listLabels()) {
     const manifest = await repository.tryManifest(id);
     if (manifest instanceof LockedBackup) hasOtherKeys = true;
     else if (manifest instanceof DamagedFile)
       return { freedBytes, hindrance: `${manifest.message}, so nobody knows which packs it needs` };
-    else for (const pack of Object.keys(manifest.packs)) unused.delete(pack);
+    else {
+      backups.push({ ...summaryOf(manifest), number });
+      for (const pack of Object.keys(manifest.packs)) unused.delete(pack);
+    }
   }
   let hindrance: string | undefined;
+  // After the backups, because another pruner writes a log before it removes the backup.
+  for await (const log of keptLogs(repository)) {
+    if (log === undefined) hasOtherKeys = true;
+    else if (isLogNeeded(log, backups)) for (const pack of Object.keys(log.packs)) unused.delete(pack);
+    else hindrance ??= await refusalOf(repository.target.remove(keptLogPath(log.id)));
+  }
   for (const [pack, bytes] of unused) {
     const isOurs = !hasOtherKeys || repository.seals.some(({ keyName }) => pack.startsWith(keyName));
     if (!PACK_NAME.test(pack) || !isOurs) continue;

@@ -241,7 +241,8 @@ export class BackupRepository {
     return this.target.write(DESCRIPTION, Buffer.from(`${JSON.stringify(description)}\n`));
   }
 
-  private async listLabels(): Promise<readonly BackupLabel[]> {
+  /** Oldest first. */
+  async listLabels(): Promise<readonly BackupLabel[]> {
     const files = await this.target.list('backups');
     this.labels = labelsOf(
       files.map(({ name }) => name),
@@ -254,7 +255,8 @@ export class BackupRepository {
     return this.seals.find(({ keyName }) => keyName === name);
   }
 
-  private unseal(stored: Buffer, path: string, offset: number): Buffer | undefined {
+  /** Undefined: the bytes are damaged, or have another key. */
+  unseal(stored: Buffer, path: string, offset: number): Buffer | undefined {
     for (const [place, seal] of this.seals.entries()) {
       const content = seal.open(stored, path, offset);
       if (content === undefined) continue;

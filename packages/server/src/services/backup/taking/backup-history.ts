@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { askAll, question } from '@synod/coordination/control/questions.ts';
 import { replaceFile } from '@synod/network/files/durable-files.ts';
+import type { BackupSpan } from '../../../host/contract/backup.ts';
 import { membersOf } from '../../../host/health.ts';
 import type { Host } from '../../../host/host.ts';
 import type { TargetCheck } from '../repository/check-target.ts';
@@ -38,6 +39,8 @@ export interface TargetReport {
   /** What failed after the backup was written. */
   readonly troubles: readonly string[];
   readonly keyWarning?: string | undefined;
+  /** The logs in this backup, if it is sound. */
+  readonly spans?: readonly BackupSpan[] | undefined;
 }
 
 export interface KnownBackups {
@@ -48,7 +51,7 @@ export interface KnownBackups {
 }
 
 /** Each of the two members learns of the other's backups. */
-const HISTORY = question<readonly BackupEvent[], KnownBackups>('backup-history', 3_000);
+export const HISTORY = question<readonly BackupEvent[], KnownBackups>('backup-history', 3_000);
 const FILE = 'backups.json';
 const VERSION = 1;
 
@@ -82,6 +85,11 @@ export function lastVerified(events: readonly BackupEvent[]): BackupEvent | unde
   const checked = events.filter(({ report }) => report?.check);
   const damaged = checked.findIndex(({ id, report }) => report?.check?.verifiedId !== id);
   return lastWhole(damaged < 0 ? checked : checked.slice(0, damaged));
+}
+
+/** How far the scheduled backups in a target have the logs. @param events newest first */
+export function savedSpans(events: readonly BackupEvent[], target: string): readonly BackupSpan[] {
+  return events.find((event) => event.target === target && event.report?.spans?.length)?.report?.spans ?? [];
 }
 
 export function lastWhole(events: readonly BackupEvent[]): BackupEvent | undefined {

@@ -2,11 +2,13 @@
  * Runs one scheduled backup in a process of its own. A thread would not do: a hanging mount would hold threads of the pool that the
  * journal needs, and only a kill ends such a wait.
  */
+
 import { getCompileCacheDir } from 'node:module';
 import { dirname, extname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { CallChannel, type ChannelLetter } from '../../../engine/threads/call-channel.ts';
 import { endOfChild, spawnWithoutFiles } from '../../../host/child-stdio.ts';
+import type { BackupSpan } from '../../../host/contract/backup.ts';
 import type { Host } from '../../../host/host.ts';
 import type { BackupPlan } from '../../../host/member-config.ts';
 import type { TargetCheck } from '../repository/check-target.ts';
@@ -25,6 +27,8 @@ export interface BackupJob {
   /** The last backup to this target that the cluster has heard of. */
   readonly lastId: string;
   readonly lastCheck: TargetCheck;
+  /** What the backup's logs should continue. */
+  readonly saved?: readonly BackupSpan[];
 }
 
 export interface BackupOutcome extends TargetReport {

@@ -8,7 +8,13 @@ import type { Host } from '../../../host/host.ts';
 import type { BackupPlan } from '../../../host/member-config.ts';
 import { BackupProblem, EMPTY_TARGET, OWN_STORE_PROBLEM } from '../backup-problem.ts';
 import { targetFindings } from './backup-findings.ts';
-import { ageOfBackupMs, type BackupEvent, type BackupHistory, eventOfBackup } from './backup-history.ts';
+import {
+  ageOfBackupMs,
+  type BackupEvent,
+  type BackupHistory,
+  eventOfBackup,
+  savedSpans,
+} from './backup-history.ts';
 import { type BackupJob, type BackupOutcome, BackupProcess, type CallsOfSchedule } from './backup-process.ts';
 import { FAILURE_PAUSE_FIRST_MS, FAILURE_PAUSE_LAST_MS, SCHEDULE_POLL_MS, TARGET_SLOW_MS } from './limits.ts';
 
@@ -91,7 +97,8 @@ export class BackupSchedule {
     // The member was started in a shell that had sourced `admin.env`.
     if (host.passwords.isLoginSecret(ROOT, plan.variables['AWS_SECRET_ACCESS_KEY'] ?? ''))
       throw new BackupProblem(OWN_STORE_PROBLEM);
-    const job = { plan, temporaryDirectory, ...expectationsOf(history.events, plan.target, member) };
+    const saved = savedSpans(history.events, plan.target);
+    const job = { plan, temporaryDirectory, saved, ...expectationsOf(history.events, plan.target, member) };
     const progress: CallsOfSchedule['progress'] = (now) => {
       history.running &&= { member, ...now };
     };

@@ -1,4 +1,5 @@
 /** The program of one scheduled backup: it writes the backup, verifies it and prunes the target. */
+
 import { readFileSync, statSync } from 'node:fs';
 import { passphrasesIn } from '../../../base/flags/passphrase-file.ts';
 import { CallChannel, type ChannelLetter } from '../../../engine/threads/call-channel.ts';
@@ -7,6 +8,7 @@ import { BackupProblem, EMPTY_TARGET } from '../backup-problem.ts';
 import { actionsOver } from '../repository/backup-feed.ts';
 import { checkTarget } from '../repository/check-target.ts';
 import { createBackup } from '../repository/create-backup.ts';
+import { gapsAfter, spansOf } from '../repository/kept-logs.ts';
 import { pruneAfter } from '../repository/prune.ts';
 import { BackupRepository, EmptyTarget } from '../repository/repository.ts';
 import { parseRetention } from '../repository/retention.ts';
@@ -57,14 +59,18 @@ async function run(job: BackupJob): Promise<BackupOutcome> {
       : await checkTarget(repository, { id, share, last: lastCheck }).catch(
           note('The last backup could not be verified'),
         );
+  let spans: BackupOutcome['spans'];
   // A backup that may be damaged must not displace a sound one.
   if (plan.verifyPeriodMs === 0 || check?.verifiedId === id) {
+    const manifest = await repository.manifest(id);
+    spans = spansOf(manifest.parts);
+    troubles.push(...gapsAfter(job.saved ?? [], manifest));
     const pruned = await pruneAfter(repository, summary, parseRetention(plan.retention)).catch(
       note('Old backups could not be removed'),
     );
     if (pruned?.hindrance) schedule.tell.log(`not all old backups are removed: ${pruned.hindrance}`);
   }
-  return { summary, missingId, check, troubles, keyWarning: await repository.keyWarning() };
+  return { summary, missingId, check, troubles, spans, keyWarning: await repository.keyWarning() };
 }
 
 function missingIn(ids: readonly string[], { expectedIds, lastId }: BackupJob): string | undefined {

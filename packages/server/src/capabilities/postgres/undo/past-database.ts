@@ -1,0 +1,152 @@
+/** The database of an earlier moment, in a temporary directory of the command's machine (PG16). */
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { createServer, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { listeningPort } from '@synod/network/sockets/open-port.ts';
+import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
+import { floorOf, mebibytes, spaceNow } from '../../../base/disk/volume-space.ts';
+import { ArchiveFiles } from '../log/archive-files.ts';
+import { databaseOf } from '../log/log-state.ts';
+import { negotiate } from '../proxy/client-ports.ts';
+import { hangUp } from '../proxy/router.ts';
+import { findPrograms, type ProgramChoice } from '../server/programs.ts';
+import { recoverArchive } from '../server/restore-backup.ts';
+import { ServerDirectory } from '../server/server-directory.ts';
+import { ServerProcess } from '../server/server-process.ts';
+import { STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
+import { inTime } from '../waiting/changes.ts';
+import { MessageStream } from '../wire/message-stream.ts';
+import { fatal, OPENING, readStartup } from '../wire/messages.ts';
+import { fetchWay, type PastSource } from './past-sources.ts';
+
+export interface PastOrder {
+  readonly way: readonly PastSource[];
+  readonly timeMs: number;
+  readonly choice: ProgramChoice;
+  /** The members' highest floor of free disk. One of them may share this disk. */
+  readonly floorBytes: number;
+  readonly interrupted: AbortSignal;
+  readonly progress: (doing: string) => void;
+}
+
+const PARAMETERS = { fsync: 'off', autovacuum: 'off' };
+/** The pipe closes however the command ends. The server is ending then too, and may still write. */
+const REMOVE_AT_END = 'read line; for attempt in 1 2 3 4 5 6 7 8 9; do rm -rf "$1" && break; sleep 1; done';
+const PREPARED = `select encode(convert_to(database, 'UTF8'), 'hex'), format('%L', gid) from pg_prepared_xacts`;
+
+export class PastDatabase {
+  /** A superuser of this copy alone, because the passwords of that time may be lost. */
+  readonly user = `undo_${randomBytes(4).toString('hex')}`;
+  readonly password = randomBytes(16).toString('hex');
+  /** Only this user may enter it, because the members' role needs no password on the server's socket. */
+  private readonly home = mkdtempSync(resolve(tmpdir(), 'synod-undo-'));
+  private readonly remover = spawn('/bin/sh', ['-c', REMOVE_AT_END, 'synod-undo', this.home], {
+    stdio: ['pipe', 'ignore', 'ignore'],
+    detached: true,
+  }).on('error', () => {});
+  readonly directory = new ServerDirectory(join(this.home, 'server'));
+  private readonly order: PastOrder;
+  private readonly listener = createServer({ noDelay: true });
+  private server: ServerProcess | undefined;
+
+  constructor(order: PastOrder) {
+    this.order = order;
+  }
+
+  /** @throws Error if the copy must go */
+  readonly check = (): void => {
+    if (this.order.interrupted.aborted) throw new Error('interrupted');
+    this.server?.checkRunning();
+    const space = spaceNow(this.home);
+    const keptBytes = NEAR_FACTOR * Math.max(this.order.floorBytes, floorOf(space, undefined));
+    if (space.freeBytes < keptBytes)
+      throw new Error(
+        `the copy does not fit into ${tmpdir()}, where ${mebibytes(keptBytes)} must stay free. Set TMPDIR to a directory with more room, or use another machine`,
+      );
+  };
+
+  /** Resolves to its port on 127.0.0.1, and the names of its databases. */
+  async open(): Promise<{ port: number; databases: string[] }> {
+    const { directory, check } = this;
+    const { way, timeMs, choice, progress } = this.order;
+    await findPrograms(choice);
+    progress('Fetching the base copy and the WAL');
+    const files = new ArchiveFiles(join(this.home, 'archive'));
+    const content = await fetchWay(way, files, check);
+    const database = databaseOf(content.state);
+    directory.open(await findPrograms(choice, database));
+    progress('Replaying the WAL');
+    const target = { toTimeMicroseconds: timeMs * 1000 };
+    // A paused recovery would keep the lock of a DROP TABLE that is about to commit. A promotion rolls that back.
+    const promoted = await recoverArchive({
+      directory,
+      files,
+      content,
+      target,
+      coversTarget: true,
+      parameters: PARAMETERS,
+      check,
+    });
+    this.server = promoted.server;
+    await rm(files.directory, { recursive: true });
+    const databases = await this.prepareForReaders(promoted.server);
+    await promoted.server.stop();
+    // No session can make a standby write.
+    directory.writeFile('data/standby.signal', '');
+    const server = new ServerProcess(directory, {
+      parameters: { ...PARAMETERS, max_logical_replication_workers: '0' },
+      capacitiesMin: database.capacities,
+      printed() {},
+    });
+    this.server = server;
+    await server.untilStarted(check);
+    this.listener.on('connection', (socket) =>
+      relay(socket.unref(), server).catch((error) => hangUp(socket, fatal(error))),
+    );
+    await once(this.listener.listen(0, '127.0.0.1'), 'listening');
+    return { port: listeningPort(this.listener), databases };
+  }
+
+  async close(): Promise<void> {
+    this.listener.close();
+    await this.server?.kill();
+    this.directory.close();
+    await rm(this.home, { recursive: true, force: true, maxRetries: 5 }).finally(() =>
+      this.remover.stdin.end(),
+    );
+  }
+
+  private prepareForReaders(server: ServerProcess): Promise<string[]> {
+    return server.withConnection(async (connection) => {
+      // They had not committed by then, and would hold their locks for ever.
+      for (const [database = '', id] of await connection.query(PREPARED))
+        await server.withConnection((inside) => inside.query(`rollback prepared ${id}`), {
+          database: Buffer.from(database, 'hex').toString('latin1'),
+        });
+      await connection.query(`create role ${this.user} superuser login password '${this.password}'`);
+      return (
+        await connection.query('select datname from pg_database where not datistemplate order by 1')
+      ).flat();
+    });
+  }
+}
+
+async function relay(socket: Socket, server: ServerProcess): Promise<void> {
+  const client = new MessageStream(socket);
+  const opening = await inTime(
+    negotiate(client, { tls: false, plain: true }),
+    STARTUP_TIMEOUT_MS,
+    'the startup message',
+  );
+  if (opening === 'tls') return hangUp(socket);
+  if (opening.readUInt32BE() === OPENING.cancel)
+    return server.cancel(opening.toString('hex', 4)).then(() => hangUp(socket));
+  const session = await server.openSession(readStartup(opening));
+  await Promise.all([pipeline(client.release(), session), pipeline(session, socket)]);
+}

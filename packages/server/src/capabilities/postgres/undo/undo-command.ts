@@ -1,0 +1,166 @@
+/** `synod undo postgres`: opens the database as it was at an earlier moment, beside the running one. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { CallFailure } from '@synod/client/call-failure.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import { passphrasesIn } from '../../../base/flags/passphrase-file.ts';
+import { BackupRepository, EmptyTarget } from '../../../services/backup/repository/repository.ts';
+import { openTarget } from '../../../services/backup/targets/open-target.ts';
+import { UNDO_CALLS } from '../../../services/undo/serve-undo.ts';
+import { undoMomentOf } from '../../../services/undo/undo-moment.ts';
+import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
+import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
+import { textFlag } from '../../../terminal/commands/flags.ts';
+import { callService, checkFormat, firstWord, report } from '../../../terminal/commands/own-commands.ts';
+import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
+import { shellWord } from '../../../terminal/process/help-layout.ts';
+import { WATCH_MS } from '../settings/limits.ts';
+import { binDirectoryOf } from '../settings/settings.ts';
+import { ARCHIVE_CALLS, type ReadPiece } from './archive-desk.ts';
+import { PastDatabase, type PastOrder } from './past-database.ts';
+import { type PastSource, sourceAtMember, sourcesIn } from './past-sources.ts';
+import { reachOf, wayBackTo } from './way-back.ts';
+
+const FLAGS = {
+  at: textFlag('the moment: an age ("10m ago") or a time (14:30, 2027-03-01T12:00Z)'),
+  from: textFlag('a target with backups; empty: that of the schedule, if this machine has it'),
+  'backup-key-file': textFlag('file with the key of an encrypted target'),
+  'of-cluster': textFlag('read only the backups of the cluster with this id, and ask no member'),
+  'postgres-bin': textFlag('as for synod start'),
+  'postgres-user': textFlag('as for synod start'),
+};
+
+type Context = CommandContext<typeof FLAGS>;
+
+const NO_OFFERS = { archives: [], target: '', keyFile: '' };
+const timeText = (timeMs: number): string => new Date(timeMs).toISOString();
+
+export const undoPostgres = clientCommand({
+  usage: '--at <moment> [options]',
+  description:
+    'It runs a read-only copy on this machine, in TMPDIR, until Ctrl-C. It prints the URL of the copy, and the command that copies a table back. The running database stays as it is.',
+  flags: FLAGS,
+  examples: [
+    'synod undo postgres --at "10m ago"',
+    'synod undo postgres --at "yesterday 18:00" --from /mnt/backups',
+  ],
+  async run(context) {
+    const { flags, terminal } = context;
+    firstWord(context, 'no argument', { min: 0, max: 0 });
+    checkFormat(context);
+    if (/^\s*\d*\s*$/.test(flags.at))
+      throw badArguments('give a time or an age with its unit, such as --at "10m ago"');
+    if (flags['of-cluster'] !== '' && flags.from === '')
+      throw badArguments('--of-cluster needs the target with its backups: add --from');
+    try {
+      await keepOpen(context, {
+        ...(await findWay(context)),
+        choice: {
+          binDirectory: binDirectoryOf(flags['postgres-bin'], process.cwd()),
+          systemUser: flags['postgres-user'] || undefined,
+        },
+        interrupted: terminal.interrupted,
+        progress: (doing) => terminal.progress(`${doing} …`),
+      });
+      return EXIT_OK;
+    } catch (error) {
+      if (error instanceof CommandFailure || error instanceof CallFailure) throw error;
+      throw new CommandFailure(EXIT_FAILED, (error as Error).message);
+    }
+  },
+});
+
+async function findWay(context: Context): Promise<Pick<PastOrder, 'way' | 'timeMs' | 'floorBytes'>> {
+  const { at, from, 'of-cluster': other } = context.flags;
+  const cluster = other
+    ? { clusterId: other, nowMs: Date.now() }
+    : await callService(context, UNDO_CALLS, 'identify', { of: '' });
+  const timeMs = Math.min(undoMomentOf(at, cluster.nowMs).timeMs ?? 0, Math.floor(cluster.nowMs));
+  const { archives, target, keyFile } = other ? NO_OFFERS : await offersOf(context);
+  const read: ReadPiece = (wanted) => callService(context, ARCHIVE_CALLS, 'read', wanted);
+  let sources = archives.map((offer) => sourceAtMember(offer, read, cluster));
+  const address = from || (existsSync(target) ? target : '');
+  if (address !== '' && wayBackTo(sources, timeMs) === undefined)
+    sources = sources.concat(
+      await backupsIn(context, {
+        address,
+        keyFile: address === target && existsSync(keyFile) ? keyFile : '',
+      }),
+    );
+  const way = wayBackTo(
+    sources.filter(({ clusterId }) => clusterId === cluster.clusterId),
+    timeMs,
+  );
+  if (way !== undefined)
+    return { way, timeMs, floorBytes: Math.max(0, ...archives.map((one) => one.floorBytes)) };
+  const reach = [...Map.groupBy(sources, ({ clusterId }) => clusterId)].flatMap(([id, ofCluster]) =>
+    reachOf(ofCluster).map(
+      (span) =>
+        `  ${span.map(timeText).join(' to ')}${id === cluster.clusterId ? '' : ` with --of-cluster ${id}`}`,
+    ),
+  );
+  const lines = [
+    `${timeText(timeMs)} cannot be reached.${reach.length === 0 ? '' : ' These times can:'}`,
+    ...reach,
+    archives.length === 0 && !other && 'No member offers its archive of PostgreSQL. See `synod health`.',
+    address === '' && `To read backups too, add --from ${shellWord(target || 'TARGET')}`,
+  ];
+  throw new Error(lines.filter(Boolean).join('\n'));
+}
+
+function offersOf(context: Context) {
+  return callService(context, ARCHIVE_CALLS, 'offers', {}).catch((error: unknown) => {
+    // PostgreSQL is off at that member. The backups may still have it.
+    if (error instanceof CallFailure && error.status.code === STATUS.unimplemented) return NO_OFFERS;
+    throw error;
+  });
+}
+
+async function backupsIn(
+  { flags, environment, terminal }: Context,
+  { address, keyFile }: { readonly address: string; readonly keyFile: string },
+): Promise<PastSource[]> {
+  const warn = (text: string): void => terminal.error(`Warning: ${text}.\n`);
+  const key = { text: flags['backup-key-file'] || keyFile, origin: '--backup-key-file' };
+  const passphrases = passphrasesIn(key, { readFile: readFileSync, workingDirectory: process.cwd() });
+  try {
+    return await sourcesIn(await BackupRepository.open(openTarget(address, environment), passphrases), warn);
+  } catch (error) {
+    if (!(error instanceof EmptyTarget)) throw error;
+    warn(error.message);
+    return [];
+  }
+}
+
+async function keepOpen(context: Context, order: PastOrder): Promise<void> {
+  const { terminal, environment } = context;
+  const { way, timeMs, interrupted } = order;
+  terminal.error(`Going back to ${timeText(timeMs)}, from ${way[0]?.text}.\n`);
+  terminal.giveWay();
+  const past = new PastDatabase(order);
+  try {
+    const { port, databases } = await past.open();
+    const { user, password } = past;
+    const names = databases.map(encodeURIComponent);
+    const usual = /\/\/[^/]*\/([^?]+)/.exec(environment['DATABASE_URL'] ?? '')?.[1] ?? 'postgres';
+    const place = `127.0.0.1:${port}/${names.includes(usual) ? usual : names[0]}?sslmode=disable`;
+    const url = `postgresql://${user}:${password}@${place}`;
+    const [dump, restore] = ['pg_dump', 'pg_restore'].map((name) => {
+      const path = join(past.directory.programs.directory, name);
+      return existsSync(path) ? shellWord(path) : name;
+    });
+    const copyBack = `PGPASSWORD=${password} ${dump} -Fc -t TABLE -d ${shellWord(`postgresql://${user}@${place}`)} | ${restore} --single-transaction -d "$DATABASE_URL"`;
+    report(context, { timeMs, url, databases, copyBack }, [
+      `The database of that moment is open, read-only:\n  ${url}`,
+      `To copy a dropped table back, run this in another terminal:\n  ${copyBack}`,
+      ...(databases.length > 1
+        ? [`For another database, change its name in both URLs: ${databases.join(', ')}`]
+        : []),
+      'Ctrl-C closes the copy, and removes its files.',
+    ]);
+    for (; !interrupted.aborted; await delay(WATCH_MS)) past.check();
+  } finally {
+    await past.close();
+  }
+}
