@@ -21,7 +21,15 @@ export const GOALS: Readonly<Record<string, Readonly<Record<string, number>>>> =
   },
   ZooKeeper: { 'sets, 1 client': 1, 'creates, 1 client': 1 },
   ElasticMQ: { 'sends, single': 0.8, 'receives and deletes, single': 0.8 },
-  PostgreSQL: { 'INSERT, 8 clients': 0.7, 'SELECT, 8 clients': 0.7 },
+  PostgreSQL: {
+    'INSERT, 8 clients': 0.7,
+    'SELECT, 1 client': 0.6,
+    'SELECT, 8 clients': 0.75,
+    'five statements (`pgbench -N`), 1 client': 0.7,
+    'five statements (`pgbench -N`), 8 clients': 0.8,
+    'five statements between zones, 1 client': 0.6,
+    'five statements between zones, 8 clients': 0.7,
+  },
   MinIO: {
     'uploads of 1 MiB': 0.6,
     'upload of 1 GiB': 0.7,

@@ -15,8 +15,11 @@ import {
   urlOf,
   valueAt,
 } from '../../interop/postgres/cluster.ts';
+import { distantRelay } from './zones.ts';
 
-export async function startNativeCluster(): Promise<{ url: string; destroy(): Promise<void> }> {
+export async function startNativeCluster(
+  isInZones = false,
+): Promise<{ url: string; destroy(): Promise<void> }> {
   if (POSTGRES_BIN === 'npm') await installBundle();
   const { directory: bin, account } = await findPrograms({
     binDirectory: POSTGRES_BIN,
@@ -36,12 +39,13 @@ export async function startNativeCluster(): Promise<{ url: string; destroy(): Pr
     ['-D', 'primary', '-U', 'postgres', '-E', 'UTF8', '-k', '-A', 'scram-sha-256', '--pwfile=password'],
     options,
   );
-  const [proxyPort = 0, port = 0, ...standbyPorts] = await freePorts(4);
+  const [proxyPort = 0, port = 0, relayPort = 0, ...standbyPorts] = await freePorts(5);
+  const relay = await distantRelay(relayPort, port);
   for (const standbyPort of standbyPorts) {
     const name = `standby-${standbyPort}`;
     await execute('cp', ['-a', 'primary', name], { cwd });
     writeFileSync(join(cwd, name, 'standby.signal'), '');
-    start(name, standbyPort, `--primary_conninfo=${urlOf(port)}`);
+    start(name, standbyPort, `--primary_conninfo=${urlOf(isInZones ? relayPort : port)}`);
   }
   start('primary', port, '--synchronous_standby_names=ANY 1 (*)');
   writeFileSync(
@@ -59,6 +63,7 @@ export async function startNativeCluster(): Promise<{ url: string; destroy(): Pr
     url,
     async destroy() {
       for (const server of servers.toReversed()) if (server.kill('SIGINT')) await once(server, 'exit');
+      relay.close();
       rmSync(cwd, { recursive: true });
     },
   };

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect as connectSocket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { int32, message, OPENING } from '../../../server/src/capabilities/postgres/wire/messages.ts';
 import type { SqlConnection } from '../../../server/src/capabilities/postgres/wire/sql-connection.ts';
 import { removeData } from '../../harness/remove-data.ts';
@@ -87,6 +88,34 @@ describe('PostgreSQL under faults', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
     assert.deepEqual(await Promise.all(outcomes), ['57P01', '08007', '08007', '08007', '08007']);
     // The primary recovers, and may still commit them.
     await valueAt((await cluster.settled()).url, 'truncate marks');
+  });
+
+  test('PG14 an open transaction is answered while the tap stands still, until it takes a number from a sequence', async (context) => {
+    const primary = await cluster.settled();
+    await valueAt(primary.url, "create sequence numbers; insert into marks values ('first page')");
+    if (/memory cannot be read: E(ACCES|PERM)/.test(primary.log()))
+      return context.skip('the system forbids the lookout');
+    const session = await connect(primary.url);
+    const sender = await senderOf(primary);
+    const isAnswered = (answer: Promise<unknown>): Promise<boolean> =>
+      Promise.race([answer.then(() => true), sleep(500, false)]);
+    let hasLeaked = false;
+    // The member's own regular probe waits for all WAL, and may come in between.
+    await eventually('answers without the tap', async () => {
+      await session.query('rollback; alter sequence numbers restart; commit; begin');
+      const { isQuick, last } = await whilePaused([sender], async () => {
+        const written = session.query("insert into marks values ('open'); table marks");
+        if (!(await isAnswered(written))) return { isQuick: false, last: written };
+        const number = session.query("select nextval('numbers')");
+        hasLeaked = await isAnswered(number);
+        return { isQuick: true, last: number };
+      });
+      await last;
+      return isQuick;
+    });
+    await session.query('rollback; truncate marks');
+    session.close();
+    assert.equal(hasLeaked, false);
   });
 
   test('PG2 a primary that is cut off serves no stale read', async () => {

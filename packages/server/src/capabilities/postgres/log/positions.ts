@@ -2,6 +2,10 @@
 import { present } from '@synod/coordination/state/present.ts';
 
 export const SEGMENT_BYTES = 16 * 1024 * 1024;
+export const PAGE_BYTES = 8192;
+export const PAGE_HEADER_BYTES = 24;
+/** Of the first page in a segment. */
+export const SEGMENT_HEADER_BYTES = 40;
 const HALF = 2 ** 32;
 
 /** Each promotion begins a timeline. In Synod's log each one ends where the next one starts. */

@@ -3,11 +3,8 @@
  * tells that from the one thing that a promotion may drop: a last record whose end never reached the log.
  */
 import { endianness } from 'node:os';
-import { SEGMENT_BYTES } from './positions.ts';
+import { PAGE_BYTES, PAGE_HEADER_BYTES, SEGMENT_BYTES, SEGMENT_HEADER_BYTES } from './positions.ts';
 
-const PAGE_BYTES = 8192;
-const PAGE_HEADER_BYTES = 24;
-const SEGMENT_HEADER_BYTES = 40;
 /** Where a page's header says how much of a record is still to come. */
 const REMAINING_OFFSET = 16;
 

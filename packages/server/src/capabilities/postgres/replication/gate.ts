@@ -2,15 +2,16 @@
  * The rule that carries the promise: bytes from the primary go to a client only after
  *
  * 1. the log has accepted every change that was visible when they arrived, and
- * 2. a quorum has shown since then that no other member has taken over.
+ * 2. a quorum has shown, since the client's request, that no other member has taken over.
  *
  * The rule does not look at SQL. So it holds for cancelled commits, for any `synchronous_commit`, for notifications and
- * for errors that betray a row. All bytes that arrive during one round share the next.
+ * for errors that betray a row. Answers pass in order, so each also waits for what the answers before it wait for.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { atTurnEnd } from '@synod/network/timers/turn-end.ts';
-import { GATHER_MS, QUORUM_WAIT_MS, RETRY_FIRST_MS } from '../settings/limits.ts';
+import { GATHER_MS, QUESTIONS_MAX, QUORUM_WAIT_MS, RETRY_FIRST_MS } from '../settings/limits.ts';
 import type { Reign } from './reign.ts';
+import type { WalLookout } from './wal-lookout.ts';
 
 /** False: the bytes must never leave. */
 type Verdict = (mayPass: boolean) => void;
@@ -23,28 +24,39 @@ export interface Probed {
   readonly recorded?: Promise<void> | undefined;
 }
 
-interface Round {
-  readonly verdicts: Verdict[];
-  /** What the log must have accepted. Infinite until the probe has answered. */
-  lsn: number;
-  isConfirmed: boolean;
-  isRecorded: boolean;
+/** The reign has outlasted a moment if a quorum confirms a later question, or if the log accepts WAL that was proposed later. */
+export interface GateMoment {
+  readonly askedQuestions: number;
+  readonly proposedLsn: number;
 }
 
+interface Held {
+  readonly verdict: Verdict;
+  readonly since: GateMoment;
+  /** What the log must have accepted. A probe may lower it. */
+  lsn: number;
+}
+
+const UNKNOWN = Number.POSITIVE_INFINITY;
+
 export class AnswerGate {
+  /** Without it, every answer needs a probe. */
+  lookout: Pick<WalLookout, 'look'> | undefined;
   private readonly reign: GateReign;
   private readonly probe: () => Promise<Probed>;
+  /** In the order in which they pass. */
+  private readonly held: Held[] = [];
   /** Those that wait for the next probe. */
-  private gathered: Verdict[] = [];
-  /** In the order in which they began, and in which they pass. */
-  private readonly rounds: Round[] = [];
-  /** Whether one of the gathered answers looks like that of a commit. */
-  private expectsWal = false;
+  private gathered: Held[] = [];
+  /** False at first and after a refusal: no earlier answer waits for what the lookout has seen. */
+  private isLookEnough = false;
+  /** Questions to a quorum have rising numbers. */
+  private readonly questions = { wanted: 0, asked: 0, confirmed: 0, open: 0 };
   private isProbing = false;
-  /** Set while the next round waits for an earlier one. */
+  /** Set while the next probe waits for the WAL of an earlier one. */
   private gatherTimer: NodeJS.Timeout | undefined;
   private isClosed = false;
-  /** When the oldest round last came closer to passing. */
+  /** When the oldest answer last came closer to passing. */
   private progressAtMs = 0;
   /** When PostgreSQL last answered a probe, and with which position. */
   lastProbe = { atMs: performance.now(), lsn: 0 };
@@ -53,29 +65,35 @@ export class AnswerGate {
     this.reign = reign;
     this.probe = probe;
     reign.onAccepted.add(() => {
-      if (Number.isFinite(this.rounds[0]?.lsn)) this.progressAtMs = performance.now();
+      if (Number.isFinite(this.held[0]?.lsn)) this.progressAtMs = performance.now();
       this.release();
     });
   }
 
-  /**
-   * Verdicts come in the order of the calls.
-   * @param expectsWal a guess that affects only speed. If no WAL is expected, the quorum is asked during the probe.
-   */
-  hold(verdict: Verdict, expectsWal = true): void {
-    if (this.isClosed) {
-      verdict(false);
-      return;
-    }
-    if (this.isEmpty) this.progressAtMs = performance.now();
-    this.gathered.push(verdict);
-    this.expectsWal ||= expectsWal;
-    this.planRound();
+  now(): GateMoment {
+    return { askedQuestions: this.questions.asked, proposedLsn: this.reign.proposedLsn };
+  }
+
+  /** Asks a quorum whether the reign has outlasted a moment. An early call lets the question overlap the query. */
+  confirm({ askedQuestions }: GateMoment): void {
+    this.questions.wanted = Math.max(this.questions.wanted, askedQuestions + 1);
+    this.ask();
+  }
+
+  /** Waits for all WAL that the server has flushed, too. Verdicts come in the order of the calls. */
+  hold(verdict: Verdict): void {
+    this.add({ verdict, since: this.now(), lsn: UNKNOWN });
+  }
+
+  /** For bytes that reveal only what SQL can see. @param since a moment after the request arrived */
+  holdAnswer(verdict: Verdict, since: GateMoment): void {
+    const lsn = this.lookout?.look() ?? UNKNOWN;
+    this.add({ verdict, since, lsn: this.isLookEnough ? lsn : UNKNOWN });
   }
 
   /** Refuses all that wait if nothing has moved for too long. Returns whether it did. */
   expire(nowMs: number): boolean {
-    if (this.isEmpty || nowMs - this.progressAtMs < QUORUM_WAIT_MS) return false;
+    if (this.held.length === 0 || nowMs - this.progressAtMs < QUORUM_WAIT_MS) return false;
     this.refuseAll();
     return true;
   }
@@ -85,48 +103,67 @@ export class AnswerGate {
     this.refuseAll();
   }
 
-  private get isEmpty(): boolean {
-    return this.rounds.length === 0 && this.gathered.length === 0;
+  private add(answer: Held): void {
+    if (this.isClosed) {
+      answer.verdict(false);
+      return;
+    }
+    this.isLookEnough = true;
+    if (this.held.push(answer) === 1) this.progressAtMs = performance.now();
+    if (this.isFlushed(answer)) this.confirmUnlessByWal(answer);
+    else this.gathered.push(answer);
+    this.release();
   }
 
-  private planRound(): void {
+  private isFlushed({ lsn }: Held): boolean {
+    return lsn <= this.lastProbe.lsn || lsn <= this.reign.proposedLsn;
+  }
+
+  private confirmUnlessByWal({ lsn, since }: Held): void {
+    if (Math.max(lsn, this.reign.proposedLsn) <= since.proposedLsn) this.confirm(since);
+  }
+
+  private ask(): void {
+    const { questions } = this;
+    if (this.isClosed || questions.wanted <= questions.asked || questions.open >= QUESTIONS_MAX) return;
+    const number = ++questions.asked;
+    questions.open++;
+    this.reign.confirm((isConfirmed) => {
+      questions.open--;
+      if (!isConfirmed) return void setTimeout(() => this.confirm(this.now()), RETRY_FIRST_MS);
+      questions.confirmed = Math.max(questions.confirmed, number);
+      this.release();
+      this.ask();
+    });
+  }
+
+  private planProbe(): void {
     if (this.isProbing || this.gathered.length === 0) return;
-    if (this.rounds.length === 0) this.beginRound();
-    else this.gatherTimer ??= setTimeout(() => this.beginRound(), GATHER_MS);
+    if (this.reign.acceptedLsn >= this.lastProbe.lsn) this.beginProbe();
+    else this.gatherTimer ??= setTimeout(() => this.beginProbe(), GATHER_MS);
   }
 
-  private beginRound(): void {
+  private beginProbe(): void {
     clearTimeout(this.gatherTimer);
     this.gatherTimer = undefined;
     this.isProbing = true;
-    atTurnEnd(() => void this.runRound());
+    atTurnEnd(() => void this.runProbe());
   }
 
-  private async runRound(): Promise<void> {
-    if (this.isClosed) return;
-    const round: Round = {
-      verdicts: this.gathered,
-      lsn: Number.POSITIVE_INFINITY,
-      isConfirmed: false,
-      isRecorded: false,
-    };
-    const { expectsWal } = this;
+  private async runProbe(): Promise<void> {
+    const answers = this.gathered;
     this.gathered = [];
-    this.expectsWal = false;
-    this.rounds.push(round);
-    const proposedBefore = this.reign.proposedLsn;
-    if (!expectsWal) this.confirm(round);
-    const { lsn, recorded } = await this.measure();
-    round.lsn = lsn;
-    round.isRecorded = recorded === undefined;
-    void recorded?.then(() => {
-      round.isRecorded = true;
-      this.release();
-    });
+    const needsProbe = !answers.every((answer) => this.isFlushed(answer));
+    const { lsn, recorded }: Probed = needsProbe ? await this.measure() : { lsn: UNKNOWN };
     this.isProbing = false;
-    // An entry that is proposed after the round began, and accepted, proves the reign as well as a question does.
-    if (round.lsn > proposedBefore) round.isConfirmed = true;
-    else if (expectsWal) this.confirm(round);
+    if (recorded !== undefined) {
+      this.planProbe();
+      await recorded;
+    }
+    for (const answer of answers) {
+      answer.lsn = Math.min(answer.lsn, lsn);
+      this.confirmUnlessByWal(answer);
+    }
     this.release();
   }
 
@@ -141,34 +178,30 @@ export class AnswerGate {
         await delay(RETRY_FIRST_MS);
       }
     }
-    return { lsn: Number.POSITIVE_INFINITY };
+    return { lsn: UNKNOWN };
   }
 
-  private confirm(round: Round): void {
-    if (!this.rounds.includes(round)) return;
-    this.reign.confirm((isConfirmed) => {
-      round.isConfirmed ||= isConfirmed;
-      if (round.isConfirmed) this.release();
-      else setTimeout(() => this.confirm(round), RETRY_FIRST_MS);
-    });
+  private mayPass({ lsn, since }: Held): boolean {
+    const { acceptedLsn } = this.reign;
+    return (
+      lsn <= acceptedLsn &&
+      (this.questions.confirmed > since.askedQuestions || acceptedLsn > since.proposedLsn)
+    );
   }
 
-  /** A round that may pass takes the earlier ones with it, because it began after them. */
   private release(): void {
-    const count =
-      this.rounds.findLastIndex(
-        ({ isConfirmed, isRecorded, lsn }) => isConfirmed && isRecorded && lsn <= this.reign.acceptedLsn,
-      ) + 1;
-    if (count > 0) this.progressAtMs = performance.now();
-    for (const { verdicts } of this.rounds.splice(0, count)) for (const verdict of verdicts) verdict(true);
-    this.planRound();
+    const { held } = this;
+    // One at a time, because a verdict may add an answer.
+    while (held[0] !== undefined && this.mayPass(held[0])) {
+      this.progressAtMs = performance.now();
+      held.shift()?.verdict(true);
+    }
+    this.planProbe();
   }
 
   private refuseAll(): void {
-    const verdicts = [
-      ...this.rounds.splice(0).flatMap((round) => round.verdicts),
-      ...this.gathered.splice(0),
-    ];
-    for (const verdict of verdicts) verdict(false);
+    this.isLookEnough = false;
+    this.gathered = [];
+    for (const { verdict } of this.held.splice(0)) verdict(false);
   }
 }

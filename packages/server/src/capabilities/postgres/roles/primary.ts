@@ -9,7 +9,9 @@ import { AnswerGate } from '../replication/gate.ts';
 import { GatedStream } from '../replication/gated-stream.ts';
 import type { Reign } from '../replication/reign.ts';
 import { stretched } from '../replication/reign.ts';
+import { openWalMemory } from '../replication/server-memory.ts';
 import { runTap } from '../replication/tap.ts';
+import { WalLookout } from '../replication/wal-lookout.ts';
 import { BEYOND_MAX_CONNECTIONS, refuseMemberRole, type ServerProcess } from '../server/server-process.ts';
 import {
   ADMISSION_CHECK_MS,
@@ -73,6 +75,13 @@ export class Primary {
       const sighting = await probe.measure();
       return { lsn: sighting.lsn, recorded: this.slots.cover(sighting) };
     });
+    openWalMemory(server).then(
+      (memory) => {
+        this.gate.lookout = new WalLookout(memory);
+      },
+      ({ message }: Error) =>
+        parts.log.info(`PostgreSQL's answers take longer, because its memory cannot be read: ${message}`),
+    );
     void applySlotLimit(parts.settings.parameters, { server, reign, probe });
     const broke = ({ message }: Error): void =>
       parts.log.warn(`reads PostgreSQL's WAL again after an error: ${message}`);
@@ -171,7 +180,11 @@ export class Primary {
       socket.destroy();
       throw new Error('the primary is changing');
     }
-    const session = new GatedStream(socket, this.gate, this.brake.rewrites(), () => this.quorum.isInDoubt);
+    const session = new GatedStream(socket, this.gate, {
+      rewrites: this.brake.rewrites(),
+      isInDoubt: () => this.quorum.isInDoubt,
+      revealsWal: 'replication' in startup.parameters,
+    });
     this.sessions.add(session);
     return session.once('close', () => this.sessions.delete(session));
   }
@@ -182,7 +195,7 @@ export class Primary {
     const startup = this.server.memberStartup();
     const socket = this.server.connectFor(startup);
     socket.write(startupMessage(startup));
-    return new GatedStream(socket, this.gate);
+    return new GatedStream(socket, this.gate, { revealsWal: true });
   }
 
   cancel(key: string): Promise<void> {

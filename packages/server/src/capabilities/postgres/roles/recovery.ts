@@ -10,7 +10,7 @@ import { isUnfinishedRecord } from '../log/wal-tail.ts';
 import { catchUp, type Reign, stretched } from '../replication/reign.ts';
 import { identify } from '../server/base-copy.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
-import { QUESTION_MS, STALL_MS, WATCH_MS } from '../settings/limits.ts';
+import { QUESTION_MS, STALL_MS, UNLOGGED_IDS_MAX, WATCH_MS } from '../settings/limits.ts';
 import type { ServerParameters } from '../settings/settings.ts';
 import type { RoleParts } from './role-parts.ts';
 import type { Standby } from './standby.ts';
@@ -78,11 +78,12 @@ export async function untilRecovered(
 
 /**
  * A transaction that has written nothing leaves its id out of the WAL, although its client may have read it. Each process
- * had one at most. Skipping as many makes `pg_xact_status` say that they were aborted.
+ * had one at most, and the gate bounds the ids in WAL that the log lacks.
+ * Skipping as many makes `pg_xact_status` say that they were aborted.
  */
 export async function skipTransactionIds(server: ServerProcess): Promise<void> {
   const { max_connections = 0, max_wal_senders = 0, max_worker_processes = 0 } = server.capacities;
-  const count = max_connections + max_wal_senders + max_worker_processes;
+  const count = max_connections + max_wal_senders + max_worker_processes + UNLOGGED_IDS_MAX;
   await server.withConnection(
     (connection) => connection.query('begin; select pg_current_xact_id(); rollback;'.repeat(count)),
     BEYOND_MAX_CONNECTIONS,

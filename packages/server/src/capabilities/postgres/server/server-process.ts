@@ -126,6 +126,10 @@ export class ServerProcess {
     });
   }
 
+  get processId(): number | undefined {
+    return this.child.pid;
+  }
+
   get isRunning(): boolean {
     return this.ending === undefined;
   }

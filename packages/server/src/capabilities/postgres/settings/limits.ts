@@ -15,8 +15,16 @@ export const FEED_INTERVAL_MS = 50;
 export const FEED_BYTES = MIB;
 /** Under load, a member that the quorum does not need gets entries this often. */
 export const THRIFTY_INTERVAL_MS = 20;
-/** The gate's next round waits at most this long for the one before it, and gathers answers meanwhile. */
+/** The gate's next probe waits at most this long for the WAL of the one before it, and gathers answers meanwhile. */
 export const GATHER_MS = 4;
+/** Questions of the gate that may be on their way to a quorum. Further requests share the next one. */
+export const QUESTIONS_MAX = 1;
+/** A question that was asked at a request counts for this long. A slower answer, such as a lock after a wait, needs a new one. */
+export const EARLY_QUESTION_MS = 10;
+/** The gate reads at most this much new WAL for an answer. With more, the answer waits for all of it. */
+export const LOOKOUT_BYTES_MAX = 128 * KIB;
+/** Answers wait for the WAL of open transactions once it has used this many transaction ids. */
+export const UNLOGGED_IDS_MAX = 64;
 /** PostgreSQL hears of accepted WAL this late, unless a session may be waiting for it. */
 export const ACKNOWLEDGE_MS = 10;
 
