@@ -1,13 +1,27 @@
 /** A member that cannot run PostgreSQL, and a cluster from which it is removed. */
+
 import assert from 'node:assert/strict';
 import { chmodSync, existsSync, globSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { findPrograms } from '../../../server/src/capabilities/postgres/server/programs.ts';
-import { eventually, POSTGRES_BIN, PostgresCluster, SUITE_TIMEOUT_MS, skipLong, valueAt } from './cluster.ts';
+import { SYNOD_MAIN } from '../../harness/paths.ts';
+import {
+  eventually,
+  execute,
+  POSTGRES_BIN,
+  PostgresCluster,
+  type PostgresMember,
+  SUITE_TIMEOUT_MS,
+  skipLong,
+  valueAt,
+} from './cluster.ts';
 
 const OPTIONS = { skip: skipLong, timeout: SUITE_TIMEOUT_MS };
+
+const synodAt = ({ endpoint }: PostgresMember, ...words: string[]) =>
+  execute(process.execPath, [SYNOD_MAIN, '--endpoints', endpoint, ...words]);
 
 test(
   'PG16 a member that cannot run PostgreSQL serves the rest, and picks it up later',
@@ -24,7 +38,7 @@ test(
     async function servesWith(flag: string, cause: RegExp): Promise<void> {
       member.addFlags(flag);
       await member.start();
-      await base.synod('put', 'key', flag);
+      await base.synod('put', 'key', 'value');
       await eventually('a commit through it', () =>
         valueAt(member.url, "insert into notes values ('a') returning 1"),
       );
@@ -42,7 +56,7 @@ test(
     assert.equal((await member.stop()).code, 0);
 
     await servesWith(`--postgres-bin=${place}/bin`, /has no program postgres/);
-    await base.synod('--endpoints', member.endpoint, 'backup', 'create', join(base.directory, 'backups'));
+    await synodAt(member, 'backup', 'create', join(base.directory, 'backups'));
     symlinkSync(
       (await findPrograms({ binDirectory: POSTGRES_BIN, systemUser: undefined })).directory,
       `${place}/bin`,
@@ -70,20 +84,23 @@ test(
     const { base } = cluster;
     const [first, second, witness] = cluster.members;
     Object.assign(witness!.options, {
-      extraFlags: [...witness!.options.extraFlags.filter((flag) => !flag.includes('postgres')), '--witness'],
+      extraFlags: [
+        ...witness!.options.extraFlags.filter((flag) => !flag.includes('postgres')),
+        '--witness=true',
+      ],
     });
     const servers = [first!, second!];
     for (const member of servers) member.addFlags('--workers=1');
     cluster.spawn();
     const away = await cluster.settled(servers);
     const staying = servers.find((member) => member !== away)!;
-    const synod = (...words: string[]) => base.synod('--endpoints', staying.endpoint, ...words);
+    const synod = (...words: string[]) => synodAt(staying, ...words);
     await valueAt(away.url, 'create table old ()');
     await away.kill();
     await cluster.settled([staying]);
     await assert.rejects(synod('disable', 'postgres'), /nothing was changed.*--delete-data/);
     await synod('disable', 'postgres', '--delete-data');
-    const isGoneAt = (member: typeof away) =>
+    const isGoneAt = (member: PostgresMember) =>
       eventually(`${member.name} deletes its files`, () => !existsSync(member.pathOf('')));
     await Promise.all([isGoneAt(staying), isGoneAt(witness!)]);
     await assert.rejects(valueAt(staying.url, 'select'), /was removed/);

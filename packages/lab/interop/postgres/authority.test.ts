@@ -1,4 +1,5 @@
 /** PostgreSQL's addresses and the calls of `synod postgres` answer every caller as docs/internals/spec/authority.md says. */
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { connect } from 'node:tls';
@@ -7,6 +8,7 @@ import {
   OPERATOR_PARAMETER,
   OPERATOR_VERSION,
 } from '../../../server/src/capabilities/postgres/proxy/operator-requests.ts';
+import { ARCHIVE_CALLS } from '../../../server/src/capabilities/postgres/undo/archive-desk.ts';
 import { OPENING, SqlFailure } from '../../../server/src/capabilities/postgres/wire/messages.ts';
 import { passwordSecret } from '../../../server/src/capabilities/postgres/wire/scram.ts';
 import { SqlConnection } from '../../../server/src/capabilities/postgres/wire/sql-connection.ts';
@@ -50,6 +52,12 @@ describe('authority', { skip }, async () => {
     `--postgres-bin=${POSTGRES_BIN}`,
   ]);
   checkTable('PostgreSQL', member, postgresSurface);
+  checkTable("PostgreSQL's archive", member, () => ({
+    served: () => Object.keys(ARCHIVE_CALLS.actions).map((action) => `${ARCHIVE_CALLS.name} ${action}`),
+    state: async () => '',
+    send: (call, sender) =>
+      member.ownCall(sender, call, { member: member.host.service.memberId, log: 'unknown' }),
+  }));
   test("the audit log has the operator's requests and failed sign-ins", () => {
     const lines = member.audited.all
       .filter(({ protocol }) => protocol === 'postgres')

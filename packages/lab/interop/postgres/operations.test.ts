@@ -50,7 +50,7 @@ async function bankOn(cluster: PostgresCluster): Promise<Bank> {
   return bank;
 }
 
-test('a member that cannot run PostgreSQL does not start, and says what to do', { skip }, async (context) => {
+test('a new member that cannot run PostgreSQL does not start, and says why', { skip }, async (context) => {
   const cases = {
     '--postgres-bin=/nowhere': /\/nowhere has no program postgres. --postgres-bin must name/,
     '--postgres-settings=work_men=1MB': /does not accept --postgres-settings.*work_men/,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, globSync, mkdtempSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, mkdtempSync, readdirSync, readFileSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
@@ -116,20 +116,19 @@ test('PG16 a dropped table comes back from the archive', OPTIONS, async (t) => {
   await assert.rejects(undo(t, cluster, '0s'), /does not fit.*must stay free/);
 });
 
-/** Writes more WAL than members keep for their own sake, and waits until each has a later base copy. */
-async function outrunArchives(cluster: PostgresCluster): Promise<void> {
-  const contentAt = (member: PostgresMember) =>
-    JSON.parse(readFileSync(member.pathOf('archive/manifest.json'), 'utf8')).content;
-  const lsn = Number(await valueAt(cluster.url, "select pg_current_wal_lsn() - '0/0'"));
-  await eventually('every base copy is renewed', async () => {
-    await valueAt(cluster.url, 'checkpoint; select pg_switch_wal(), pg_sleep(0.3)');
-    return cluster.members.map(contentAt).every(({ base }) => base.startLsn > lsn + 160 * 2 ** 20);
-  });
+/** Writes more WAL than a member keeps for its own sake. A backup by hand, to another target, then renews the base copy. */
+async function outrunArchive({ url, base }: PostgresCluster): Promise<void> {
+  for (let count = 0; count < 10; count++)
+    await valueAt(url, "select pg_logical_emit_message(true, '', ''), pg_switch_wal()");
+  await base.synod('backup', 'create', join(base.directory, 'elsewhere'));
 }
+
+const firstLsnAt = (member: PostgresMember): number =>
+  JSON.parse(readFileSync(member.pathOf('archive/manifest.json'), 'utf8')).content.firstLsn;
 
 test('PG16 B9 every moment between scheduled backups can be reached', OPTIONS, async (t) => {
   const [cluster, restored] = [
-    await PostgresCluster.prepare({ extraFlags: ['--snapshot-count=50'] }),
+    await PostgresCluster.prepare({ memberCount: 1, extraFlags: ['--snapshot-count=50'] }),
     await PostgresCluster.prepare({ memberCount: 1 }),
   ];
   t.after(() => Promise.all([cluster.destroy(), restored.destroy()]));
@@ -159,14 +158,18 @@ test('PG16 B9 every moment between scheduled backups can be reached', OPTIONS, a
   const first = (await backups()).at(-1)!;
   const a = await write(cluster, "create table notes as select 'a' as note");
   const b = await write(cluster, "insert into notes values ('b')");
-  await outrunArchives(cluster);
+  await outrunArchive(cluster);
   assert.match(await notesAt(cluster, a), /^a .*from the backup/, 'a backup and the held WAL are joined');
 
   const recruit = await cluster.equip(await base.recruit('m4'));
   recruit.addFlags(...schedule);
   await eventually('it is added', () => base.synod('member', 'add', 'm4', '--peer-urls', recruit.peerUrl));
   await cluster.start();
+  const founder = cluster.members[0]!;
+  const heldLsn = firstLsnAt(founder);
+  assert.ok(firstLsnAt(recruit) > heldLsn, 'the new member must borrow the WAL');
   await backUpAt(recruit);
+  await eventually('the saved WAL is let go', () => firstLsnAt(founder) > heldLsn);
   const c = await write(cluster, "insert into notes values ('c')");
   await write(cluster, 'delete from notes');
   await backUpAt(await cluster.primary());
@@ -185,4 +188,28 @@ test('PG16 B9 every moment between scheduled backups can be reached', OPTIONS, a
   assert.match(await notesAt(restored, c, ...flags), /^a,b,c /);
   await base.synod('backup', 'prune', target, '--keep', '1');
   assert.deepEqual(readdirSync(join(target, 'logs')), []);
+});
+
+test('PG16 a member near its floor holds no WAL for backups, and the gap is reported', OPTIONS, async (t) => {
+  const cluster = await PostgresCluster.prepare({ memberCount: 1, extraFlags: ['--workers=1'] });
+  t.after(() => cluster.destroy());
+  const member = await cluster.start();
+  const { bavail, bsize } = statfsSync(cluster.base.directory);
+  async function backUpWith(...flags: string[]): Promise<void> {
+    await member.stop();
+    member.addFlags(...flags);
+    await cluster.start();
+    await eventually('a backup', () => member.log().includes('a backup is complete'));
+  }
+  await backUpWith(`--backup-target=${cluster.base.directory}/backups`);
+  const lost = await write(cluster, 'create table notes ()');
+  await outrunArchive(cluster);
+  const heldLsn = firstLsnAt(member);
+  await member.stop();
+  member.addFlags(`--min-free-bytes=${Math.floor(0.7 * bavail * bsize)}`);
+  await cluster.start();
+  await eventually('the WAL is let go', () => firstLsnAt(member) > heldLsn);
+  await backUpWith('--min-free-bytes=0', '--backup-interval=5s');
+  assert.match(member.log(), /postgres WAL has a gap before the backup/);
+  await assert.rejects(undo(t, cluster, lost), /These times can:(\n {2}20.* to 20.*){2}/);
 });

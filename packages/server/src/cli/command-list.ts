@@ -147,7 +147,7 @@ const CLIENT_COMMANDS = {
   }),
   ...commandsOf(() => import('./managed/config-commands.ts'), {
     enable: ['enable', 'switch a capability on for the whole cluster'],
-    disable: ['disable', 'close the ports of a capability'],
+    disable: ['disable', 'switch a capability off for the whole cluster'],
     'config list': ['configList', 'show the settings of the cluster'],
     'config set': ['configSet', 'change a setting at all members'],
     'config unset': ['configUnset', 'give a setting its default'],

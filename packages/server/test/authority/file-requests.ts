@@ -186,6 +186,7 @@ export async function ownCallSurface(member: GuardedMember): Promise<Surface> {
         'join-agent enrol': { tokenId: 'unknown', tokenSecret: 'wrong' },
         'observers remove (of an unknown one)': { name: 'unknown' },
         'groups set (of an unknown one)': { name: 'unknown', copies: 3 },
+        'groups remove (of an unknown one)': { name: 'unknown' },
         'groups drain (of an unknown one)': { member: 'unknown' },
         'namespaces set (of an unknown one)': { name: 'unknown' },
         'namespaces compact (of an unknown one)': { name: 'unknown' },

@@ -29,7 +29,7 @@ import { OPERATOR_PARAMETER, type PostgresStatus } from './proxy/operator-reques
 import { PasswordRotation } from './proxy/password-rotation.ts';
 import { hangUp, PrimaryRouter } from './proxy/router.ts';
 import { VacuumHolds } from './replication/vacuum-holds.ts';
-import { PostgresPeers, STREAM_NAME } from './roles/peers.ts';
+import { PostgresPeers } from './roles/peers.ts';
 import type { RoleParts } from './roles/role-parts.ts';
 import { Supervisor } from './roles/supervisor.ts';
 import { buildFindings } from './server/builds.ts';
@@ -57,8 +57,6 @@ export class Postgres implements RunningCapability {
   private readonly sessions = new Set<ProxiedSession>();
   /** From `serve` on. */
   private setups: SetupState | undefined;
-  /** Of the group that was opened last. */
-  private lastGroupName: string | undefined;
   /** While the group is open. */
   private running:
     | { readonly group: GroupLog; readonly router: PrimaryRouter; readonly desk: OperatorDesk }
@@ -115,15 +113,14 @@ export class Postgres implements RunningCapability {
   }
 
   serve(): void {
-    const { streams, metrics } = this.host;
-    streams.serve(STREAM_NAME, (stream) => void (this.running?.router.accept(stream) ?? stream.destroy()));
+    const { metrics } = this.host;
     addPostgresMetrics(
       metrics,
       () => this.running?.router.supervisor,
       () => this.sessions.size,
     );
     this.passwords.follow();
-    this.hold.follow(this.stopping.signal);
+    this.hold.follow(() => this.running?.router.supervisor.parts.archive, this.stopping.signal);
     this.host.follow(setupModule, (state) => {
       this.setups = state;
     });
@@ -201,9 +198,9 @@ export class Postgres implements RunningCapability {
 
   /** After a removal, only `synod enable` asks for a new database, or else a new start with the flags. */
   private get isRemoved(): boolean {
-    const { groupName, lastGroupName = groupName, host } = this;
+    const { groupName, peers, host } = this;
     if (groupName === GROUP_NAME || host.groups.list().some(({ name }) => name === groupName)) return false;
-    if (!host.config.isManaged) return groupName !== lastGroupName;
+    if (!host.config.isManaged) return groupName !== (peers.group ?? groupName);
     return !this.setups?.setup?.settings['with']?.split(',').includes('postgres');
   }
 
@@ -232,9 +229,9 @@ export class Postgres implements RunningCapability {
   private async runGroup(files: Pick<RoleParts, 'home' | 'directory' | 'archive'>): Promise<void> {
     const { host, changes, settings, groupName } = this;
     const { archive } = files;
-    if (this.lastGroupName !== groupName)
+    if (this.peers.group !== groupName)
       host.members.serve(remainsQuestion(groupName), (member) => this.remainsAt(member));
-    this.lastGroupName = groupName;
+    this.peers.enter(groupName, (stream) => void (this.running?.router.accept(stream) ?? stream.destroy()));
     const holds = new VacuumHolds();
     const group = await openArchiveGroup(host.groups, archive, {
       hear: (member, feedback) => holds.hear(member, feedback),

@@ -14,7 +14,7 @@ import type { WalArchive } from './log/archive.ts';
 import { openArchive, openArchiveGroup } from './log/archive-group.ts';
 import { diskOfGroup } from './log/database-group.ts';
 import { hangUp } from './proxy/router.ts';
-import { type PostgresPeerRequest, PostgresPeers, STREAM_NAME } from './roles/peers.ts';
+import { type PostgresPeerRequest, PostgresPeers } from './roles/peers.ts';
 import { Witness } from './roles/witness.ts';
 import { RETRY_LAST_MS, STARTUP_TIMEOUT_MS } from './settings/limits.ts';
 import { GROUP_NAME } from './settings/settings.ts';
@@ -47,7 +47,6 @@ export class PostgresWitness implements Protocol {
   async listen(): Promise<void> {}
 
   serve(): void {
-    this.host.streams.serve(STREAM_NAME, (stream) => void this.accept(stream));
     void this.keepGroupOpen();
   }
 
@@ -61,6 +60,7 @@ export class PostgresWitness implements Protocol {
     const { groups } = this.host;
     const { signal } = this.stopping;
     while ((await groups.untilFounded(GROUP_NAME)) && !signal.aborted) {
+      this.peers.enter(groups.currentName(GROUP_NAME), (stream) => void this.accept(stream));
       const archive = openArchive(
         groups,
         groupDirectory(this.host.config.dataDirectory, groups.currentName(GROUP_NAME)),

@@ -5,6 +5,7 @@ import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
 import type { BackupSpan } from '../../../host/contract/backup.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { HISTORY, savedSpans } from '../../../services/backup/taking/backup-history.ts';
+import type { WalArchive } from '../log/archive.ts';
 import type { ArchiveContent } from '../log/archive-image.ts';
 import type { DatabaseFacts } from '../log/log-state.ts';
 import { segmentStart, timelineAfter } from '../log/positions.ts';
@@ -23,8 +24,18 @@ export class WalHold {
     this.host = host;
   }
 
-  follow(stopped: AbortSignal): void {
-    const timer = setInterval(() => this.refresh(), REFRESH_MS).unref();
+  /** An idle archive would not notice that a backup has its WAL, or that the disk has filled. */
+  follow(current: () => WalArchive | undefined, stopped: AbortSignal): void {
+    if (this.host.config.backups.schedule === undefined) return;
+    let lastLsn = 0;
+    const timer = setInterval(async () => {
+      await this.refresh();
+      const archive = current();
+      const lsn = archive?.state.database ? segmentStart(this.heldFromLsn(archive.content)) : 0;
+      // It trims whenever it saves. After a failure the group's own next save fails too, and reports that.
+      if (lsn > lastLsn) archive?.persist(() => {});
+      lastLsn = lsn;
+    }, REFRESH_MS).unref();
     stopped.addEventListener('abort', () => clearInterval(timer));
   }
 

@@ -1,17 +1,19 @@
 /** What members ask each other about PostgreSQL. Each request has a stream of its own, and gets JSON or an error. */
+import type { Duplex } from 'node:stream';
 import type { MemberId } from '@synod/consensus';
 import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
 import type { BaseCopy } from '../log/log-state.ts';
 import type { MovedSession } from '../moving/session-state.ts';
 import type { BuildFacts } from '../server/builds.ts';
+import { GROUP_NAME } from '../settings/settings.ts';
 import type { ArchiveRequest } from '../transfer/archive-source.ts';
 import type { UpgradeQuestion } from '../upgrade/questions.ts';
 import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import type { StartupRequest } from '../wire/messages.ts';
 
-/** The number is the version of the requests. */
-export const STREAM_NAME = 'postgres/1';
+/** The number is the version of the requests. A member that has not heard of a removal yet has another group (PG16). */
+const streamNameOf = (group: string): string => `${group}/1`;
 
 export interface SqlSessionRequest {
   readonly kind: 'session';
@@ -72,9 +74,20 @@ export interface PostgresReport {
 
 export class PostgresPeers {
   private readonly streams: MemberStreams;
+  /** The one that this member has opened last. */
+  group: string | undefined;
 
   constructor(streams: MemberStreams) {
     this.streams = streams;
+  }
+
+  /** From now on this member asks and answers only within this group. */
+  enter(group: string, accept: (stream: Duplex) => void): void {
+    if (group === this.group) return;
+    this.group = group;
+    this.streams.serve(streamNameOf(group), (stream) =>
+      group === this.group ? accept(stream) : stream.destroy(),
+    );
   }
 
   /** The caller closes the stream. */
@@ -83,7 +96,7 @@ export class PostgresPeers {
     request: PostgresPeerRequest,
     timeoutMs: number,
   ): Promise<[Answer, MessageStream]> {
-    const opening = this.streams.open(member, STREAM_NAME);
+    const opening = this.streams.open(member, streamNameOf(this.group ?? GROUP_NAME));
     const answering = opening.then(async (socket): Promise<[Answer, MessageStream]> => {
       const peer = new MessageStream(socket);
       peer.sendJson(request);

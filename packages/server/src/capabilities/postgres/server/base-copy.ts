@@ -114,7 +114,7 @@ export async function unpackBaseCopy(
   source.pipe(tar.stream);
   try {
     const small: SmallFile[] = [];
-    while (await unpackEntry(tar, directory, small)) {
+    while (await unpackEntry(tar, directory, small, check)) {
       check();
       if (small.length === SMALL_FILES_MAX) await writeSmallFiles(directory, small.splice(0));
     }
@@ -147,6 +147,7 @@ async function unpackEntry(
   tar: MessageStream,
   directory: ServerDirectory,
   small: SmallFile[],
+  check: () => void,
 ): Promise<boolean> {
   const header = await tar.take(BLOCK_BYTES);
   const [name = ''] = header.toString('utf8', 0, 100).split('\0');
@@ -168,8 +169,10 @@ async function unpackEntry(
   const file = await open(path, 'w', 0o600);
   try {
     directory.giveToServer(path);
-    for (let left = size; left > 0; left -= UNPACKED_BYTES)
+    for (let left = size; left > 0; left -= UNPACKED_BYTES) {
+      check();
       await file.writeFile(await tar.take(Math.min(left, UNPACKED_BYTES)));
+    }
   } finally {
     await file.close();
   }
