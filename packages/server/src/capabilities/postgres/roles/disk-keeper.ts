@@ -6,7 +6,7 @@ import { spaceIn } from '../../../base/disk/volume-space.ts';
 import { archiveBytes, newBaseName } from '../log/archive-image.ts';
 import { type CopyPurpose, isRebaseDue } from '../log/archive-trimming.ts';
 import { databaseOf, lastTimeline } from '../log/log-state.ts';
-import { SEGMENT_BYTES } from '../log/positions.ts';
+import { parseLsn, SEGMENT_BYTES } from '../log/positions.ts';
 import { takeBaseCopy } from '../server/base-copy.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { REBASE_RETRY_MS, RECLAIM_BYTES_MIN, RECLAIM_CHECK_MS, WATCH_MS } from '../settings/limits.ts';
@@ -14,6 +14,8 @@ import { GROUP_NAME } from '../settings/settings.ts';
 import type { RoleParts } from './role-parts.ts';
 
 const SIZE = 'select sum(pg_database_size(oid)) from pg_database';
+/** Where a standby's copy would begin. It can only repeat the last checkpoint of the primary. */
+const STANDBY_START = 'checkpoint; select redo_lsn from pg_control_checkpoint()';
 
 export class DiskKeeper {
   private readonly parts: RoleParts;
@@ -61,7 +63,10 @@ export class DiskKeeper {
     const timeline = Math.max(base.timeline, this.copied.timeline);
     const isDue = isRebaseDue(purpose, state, base, { lsn: sinceLsn, timeline });
     if (!isDue && !(this.isNearFloor && state.endLsn > sinceLsn)) return;
-    this.copying = this.copy(server, isInLog, isDue).finally(() => {
+    const mayWait = purpose === 'archive' && state.primary !== this.parts.self && !this.isNearFloor;
+    const isWanted = async (): Promise<boolean> =>
+      (await this.isWorthIt(server, isDue)) && (!mayWait || (await this.wouldDropWal(server, base.startLsn)));
+    this.copying = this.copy(server, isInLog, isWanted).finally(() => {
       this.copying = undefined;
     });
   }
@@ -83,6 +88,15 @@ export class DiskKeeper {
     return freeBytes < NEAR_FACTOR * floorBytes;
   }
 
+  /** A standby waits for the primary's next checkpoint, unless a copy would drop a quarter of the WAL now. */
+  private async wouldDropWal(standby: ServerProcess, oldStartLsn: number): Promise<boolean> {
+    const start = await standby.withConnection(
+      (connection) => connection.value(STANDBY_START),
+      BEYOND_MAX_CONNECTIONS,
+    );
+    return parseLsn(start) - oldStartLsn > (this.parts.archive.state.endLsn - oldStartLsn) / 4;
+  }
+
   /** A copy stays above the floor. Only one that gives room back, as after a DROP, may use the room below it. */
   private async isWorthIt(server: ServerProcess, isDue: boolean): Promise<boolean> {
     const { archive, disk } = this.parts;
@@ -97,7 +111,11 @@ export class DiskKeeper {
     return gainBytes > RECLAIM_BYTES_MIN && (fitsAbove || (isShort && freeBytes > 1.5 * copyBytes));
   }
 
-  private async copy(server: ServerProcess, isInLog: () => Promise<boolean>, isDue: boolean): Promise<void> {
+  private async copy(
+    server: ServerProcess,
+    isInLog: () => Promise<boolean>,
+    isWanted: () => Promise<boolean>,
+  ): Promise<void> {
     const { archive, log } = this.parts;
     const name = newBaseName();
     const unpin = archive.pin();
@@ -105,7 +123,7 @@ export class DiskKeeper {
     void this.cancelWhenInTheWay(copy);
     try {
       this.retryAtMs = performance.now() + RECLAIM_CHECK_MS;
-      if (!(await this.isWorthIt(server, isDue))) return unpin();
+      if (!(await isWanted())) return unpin();
       const base = await takeBaseCopy(server, archive.files.pathOf(name), copy.signal);
       if (!(await isInLog())) throw new Error('the primary has changed');
       const { state } = archive;
