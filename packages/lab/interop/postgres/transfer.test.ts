@@ -87,10 +87,8 @@ test('a base copy gives way to a hand-over, and a member and a witness that are 
   await writer.verify();
 
   const witness = await replaceMember(cluster, away!, 'm4');
-  witness.spawn([
-    ...witness.flags().filter((flag) => !/^--(\w+-client-urls|listen-postgres|postgres)/.test(flag)),
-    '--witness',
-  ]);
+  Object.assign(witness.options, { extraFlags: ['--witness=true'] });
+  witness.spawn();
   await eventually('the witness has the archive', () => manifestOf(witness).content.base);
   assert.equal(linesOf(witness, "fetches PostgreSQL's base copy").length, 1);
 });

@@ -29,6 +29,7 @@ import { OPERATOR_PARAMETER, type PostgresStatus } from './proxy/operator-reques
 import { PasswordRotation } from './proxy/password-rotation.ts';
 import { hangUp, PrimaryRouter } from './proxy/router.ts';
 import { VacuumHolds } from './replication/vacuum-holds.ts';
+import { snapshotReceivers } from './roles/archive-source.ts';
 import { PostgresPeers } from './roles/peers.ts';
 import type { RoleParts } from './roles/role-parts.ts';
 import { Supervisor } from './roles/supervisor.ts';
@@ -37,7 +38,6 @@ import { equip } from './server/equipment.ts';
 import { ServerDirectory } from './server/server-directory.ts';
 import { DRAIN_MS, PRIMARY_WAIT_MS, RETRY_LAST_MS, WATCH_MS } from './settings/limits.ts';
 import { GROUP_NAME, type PostgresSettings, walSizesFor } from './settings/settings.ts';
-import { snapshotReceivers } from './transfer/archive-source.ts';
 import { ArchiveDesk } from './undo/archive-desk.ts';
 import { Changes } from './waiting/changes.ts';
 import type { MessageStream } from './wire/message-stream.ts';

@@ -33,11 +33,8 @@ import { Reign } from '../../../src/capabilities/postgres/replication/reign.ts';
 import {
   ArchiveFetcher,
   type FetcherParts,
-} from '../../../src/capabilities/postgres/transfer/archive-fetcher.ts';
-import {
-  type ArchiveRequest,
-  sendRound,
-} from '../../../src/capabilities/postgres/transfer/archive-source.ts';
+} from '../../../src/capabilities/postgres/roles/archive-fetcher.ts';
+import { type ArchiveRequest, sendRound } from '../../../src/capabilities/postgres/roles/archive-source.ts';
 import { MessageStream } from '../../../src/capabilities/postgres/wire/message-stream.ts';
 
 const ONE = memberId('0000000000000001');

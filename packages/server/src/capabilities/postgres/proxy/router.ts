@@ -2,11 +2,11 @@
 import type { Duplex } from 'node:stream';
 import { type MemberId, unreachable } from '@synod/consensus';
 import type { MovedSession } from '../moving/session-state.ts';
+import { sendRound } from '../roles/archive-source.ts';
 import type { PostgresPeerRequest, SqlSessionRequest } from '../roles/peers.ts';
 import type { Supervisor } from '../roles/supervisor.ts';
 import { sendBaseCopy } from '../roles/witness.ts';
 import { PRIMARY_WAIT_MS, QUESTION_MS, RETRY_FIRST_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
-import { sendRound } from '../transfer/archive-source.ts';
 import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import { fatal, SQL_STATE, SqlFailure, type StartupRequest } from '../wire/messages.ts';

@@ -33,9 +33,9 @@ import {
   WATCH_MS,
 } from '../settings/limits.ts';
 import { UPGRADE_DIRECTORY } from '../settings/settings.ts';
-import { ArchiveFetcher } from '../transfer/archive-fetcher.ts';
 import type { UpgradeAttempt } from '../upgrade/attempt.ts';
 import { inTime } from '../waiting/changes.ts';
+import { ArchiveFetcher } from './archive-fetcher.ts';
 import { DiskKeeper } from './disk-keeper.ts';
 import { finishFounding, found, hasRestored } from './founding.ts';
 import { LinkWatch } from './link-watch.ts';

@@ -22,9 +22,9 @@ import {
   WATCH_MS,
 } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
-import { ArchiveFetcher } from '../transfer/archive-fetcher.ts';
 import { inTime } from '../waiting/changes.ts';
 import type { MessageStream } from '../wire/message-stream.ts';
+import { ArchiveFetcher } from './archive-fetcher.ts';
 import { tidyArchive } from './disk-keeper.ts';
 import type { PostgresPeerRequest, PostgresReport } from './peers.ts';
 import { otherVoters, type RoleParts } from './role-parts.ts';

@@ -20,12 +20,12 @@ import {
   unfinishedCopy,
 } from '../log/archive-incoming.ts';
 import { databaseOf } from '../log/log-state.ts';
-import type { PostgresPeers } from '../roles/peers.ts';
-import type { RoleParts } from '../roles/role-parts.ts';
 import { RETRY_FIRST_MS, SLOW_DISK_MS, STALL_MS, TRANSFER } from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
 import type { MessageStream } from '../wire/message-stream.ts';
 import { COPY, message, SqlFailure } from '../wire/messages.ts';
+import type { PostgresPeers } from './peers.ts';
+import type { RoleParts } from './role-parts.ts';
 
 /** The cluster version from which all members fetch. */
 const FETCHING_VERSION = 10;

@@ -6,7 +6,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { MalformedBytes, type MemberId } from '@synod/consensus';
 import { decodeRecord, positionOf } from '../log/archive-image.ts';
 import { type IncomingArchive, unfinishedCopy } from '../log/archive-incoming.ts';
-import type { RoleParts } from '../roles/role-parts.ts';
 import { verifyBaseCopy } from '../server/base-copy.ts';
 import {
   ARCHIVE_SYNC_BYTES,
@@ -22,6 +21,7 @@ import { inTime } from '../waiting/changes.ts';
 import type { MessageStream } from '../wire/message-stream.ts';
 import { COPY } from '../wire/messages.ts';
 import type { ArchiveRound, PositionAnswer } from './archive-source.ts';
+import type { RoleParts } from './role-parts.ts';
 
 export type FetcherParts = Pick<
   RoleParts,
