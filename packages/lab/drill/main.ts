@@ -40,7 +40,9 @@ const { consensus, short, managed, keep, plant } = command.opts<{
 }>();
 if ((short || managed) && command.args.length > 0)
   command.error('error: --short and --managed take no names of drills');
-const all = Object.keys(DRILLS).filter((name) => !managed || DRILLS[name]!.init !== undefined);
+const all = Object.keys(DRILLS).filter(
+  (name) => !DRILLS[name]!.lacks && (!managed || DRILLS[name]!.init !== undefined),
+);
 const byDefault = plant === undefined ? all : [DRILL_BUGS[plant].drill];
 const names = short ? ['short'] : command.args.length > 0 ? command.args : byDefault;
 const prefix = isolation();
@@ -64,7 +66,8 @@ process.exitCode = results.every((line) => line.startsWith('passed')) ? 0 : 1;
 /** Resolves to its line in the summary. */
 async function runDrill(name: string, protocol: string): Promise<string> {
   const title = `${name} on ${protocol}`;
-  const { mount, init, configure } = DRILLS[name] ?? {};
+  const { mount, init, configure, lacks } = DRILLS[name] ?? {};
+  if (lacks !== undefined) return `FAILED  ${title}: it needs ${lacks}`;
   if ((mount ?? init ?? configure) !== undefined && prefix.length === 0)
     return `FAILED  ${title}: it needs unshare, iproute2, and root or user namespaces`;
   const directory = mkdtempSync(join(tmpdir(), `synod-drill-${protocol}-`));

@@ -3,6 +3,8 @@ import type { Operator } from '../operator.ts';
 import type { Site } from '../site.ts';
 
 export interface Drill {
+  /** What it needs and was not given. Then it is not among the drills that run by default. */
+  readonly lacks?: string | undefined;
   /** The commit that the members run first. Default: the working tree. */
   readonly release?: string;
   /** For each founder its zone, or `witness`. Default: three members without zones. */

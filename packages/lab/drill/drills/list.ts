@@ -15,6 +15,7 @@ import {
 } from './managed.ts';
 import { GROW_AND_SHRINK, REPLACE_ALL, replace, UPGRADE } from './members.ts';
 import { MISTAKE } from './mistake.ts';
+import { POSTGRES_UPGRADE } from './postgres-upgrade.ts';
 import { SCALE } from './scale.ts';
 import { SETTINGS } from './settings.ts';
 import { LOSE_EACH_SITE, LOSE_SITE, LOSE_SITE_OF_TWO } from './sites.ts';
@@ -41,6 +42,7 @@ export const DRILLS: Readonly<Record<string, Drill>> = {
   'managed-lose-all': MANAGED_LOSE_ALL,
   'managed-lose-site': MANAGED_LOSE_SITE,
   mistake: MISTAKE,
+  'postgres-upgrade': POSTGRES_UPGRADE,
   settings: SETTINGS,
   certificates: CERTIFICATES,
   'stolen-disk': STOLEN_DISK,

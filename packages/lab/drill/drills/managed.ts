@@ -70,22 +70,9 @@ export const MANAGED_LOSE_TWO: Drill = {
 export const MANAGED_LOSE_ALL: Drill = {
   init,
   async run(site, operator) {
-    const { founders, plan } = site;
-    const [on] = founders;
-    const words = { '/mnt/backups': join(plan.directory, 'backups'), '/mnt/safe': plan.directory };
-    const sinceMs = performance.now();
-    await operator.follow(new Section('cluster', 'Back up').block('backup-target'), { on, words });
-    const isBackedUp = async () =>
-      (await operator.attempt('synod backup verify /mnt/backups', { on, words })).code === 0;
-    await until('the schedule has made a backup', isBackedUp, { withinMs: 120_000, everyMs: 3_000 });
+    const sinceMs = await scheduleBackup(site, operator);
     await site.work();
-    await Promise.all(founders.map((machine) => machine.destroy()));
-    await site.load.stop();
-
-    await operator.follow(new Section('cluster', 'Restore').block('--restore'), { on, words });
-    await joinFounder(site, operator);
-    await operator.follow([`. ./${FIRST_ADMIN_FILE}; synod health --wait`], { on });
-    await site.compare(on, (store) => ({ sinceMs, isEndOfLog: store !== DEAD_LETTERS }));
+    await restoreAll(site, operator, sinceMs, 'backups');
   },
 };
 
@@ -100,6 +87,41 @@ export const MANAGED_LOSE_SITE: Drill = {
     await operator.follow(new Section('cluster', 'Settings').block('config set').slice(1, 2), { on });
   },
 };
+
+function backupWords({ plan }: Site, name: string): Record<string, string> {
+  return { '/mnt/backups': join(plan.directory, name), '/mnt/safe': plan.directory };
+}
+
+/** Resolves to a moment that the first backup covers. */
+export async function scheduleBackup(site: Site, operator: Operator): Promise<number> {
+  const [on] = site.founders;
+  const words = backupWords(site, 'backups');
+  const sinceMs = performance.now();
+  await operator.follow(new Section('cluster', 'Back up').block('backup-target'), { on, words });
+  const isBackedUp = async () =>
+    (await operator.attempt('synod backup verify /mnt/backups', { on, words })).code === 0;
+  await until('the schedule has made a backup', isBackedUp, { withinMs: 120_000, everyMs: 3_000 });
+  return sinceMs;
+}
+
+/** Loses all machines, and restores the backups in this directory of the drill. */
+export async function restoreAll(
+  site: Site,
+  operator: Operator,
+  sinceMs: number,
+  name: string,
+): Promise<void> {
+  const { founders } = site;
+  const [on] = founders;
+  const words = backupWords(site, name);
+  await Promise.all(founders.map((machine) => machine.destroy()));
+  await site.load.stop();
+
+  await operator.follow(new Section('cluster', 'Restore').block('--restore'), { on, words });
+  await joinFounder(site, operator);
+  await operator.follow([`. ./${FIRST_ADMIN_FILE}; synod health --wait`], { on });
+  await site.compare(on, (store) => ({ sinceMs, isEndOfLog: store !== DEAD_LETTERS }));
+}
 
 /** Founds the cluster, and starts the load. `words` change the line of `synod init`. */
 export async function init(
