@@ -93,7 +93,7 @@ function backupWords({ plan }: Site, name: string): Record<string, string> {
 }
 
 /** Resolves to a moment that the first backup covers. */
-export async function scheduleBackup(site: Site, operator: Operator): Promise<number> {
+async function scheduleBackup(site: Site, operator: Operator): Promise<number> {
   const [on] = site.founders;
   const words = backupWords(site, 'backups');
   const sinceMs = performance.now();

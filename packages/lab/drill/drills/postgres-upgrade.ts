@@ -1,7 +1,7 @@
 /** The drill of docs/operate/postgres-upgrade.md. `SYNOD_POSTGRES_BIN=OLD:NEW` names the programs of both versions. */
 import assert from 'node:assert/strict';
 import { readdirSync, readlinkSync } from 'node:fs';
-import { delimiter } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { until } from '@synod/network/test/until.ts';
 import type { PostgresStatus } from '../../../server/src/capabilities/postgres/proxy/operator-requests.ts';
 import { ROWS } from '../../harness/stores/rows.ts';
@@ -10,7 +10,7 @@ import { Section } from '../manual.ts';
 import type { Operator } from '../operator.ts';
 import type { Site } from '../site.ts';
 import type { Drill } from './drill.ts';
-import { init, restoreAll, scheduleBackup } from './managed.ts';
+import { init, restoreAll } from './managed.ts';
 
 const DIRECTORIES = process.env['SYNOD_POSTGRES_BIN'] ?? '';
 /** What the primary logs at the steps before the decision. */
@@ -29,12 +29,19 @@ export const POSTGRES_UPGRADE: Drill = {
   init,
   async run(site, operator) {
     const [on] = site.founders;
-    const [, backUp, upgrade = ''] = new Section('postgres-upgrade', 'Upgrade').block('--check');
+    const [, backUp = '', upgrade = ''] = new Section('postgres-upgrade', 'Upgrade').block('--check');
     const { major: oldMajor } = await settled(site, operator);
-    const sinceMs = await scheduleBackup(site, operator);
-    // The schedule may add a backup of the new version.
-    await operator.follow(['cp -a backups backups-before'], { on });
-    await operator.follow([backUp!], { on });
+    const withTarget = { on, words: { '/mnt/backups': join(site.plan.directory, 'backups') } };
+    const sinceMs = performance.now();
+    await operator.follow(
+      [
+        backUp,
+        'cp -a backups backups-before',
+        'cp /var/lib/synod/data/cluster.key .',
+        'synod postgres backup before.backup',
+      ],
+      withTarget,
+    );
     for (const step of STEPS) {
       const { primary } = await settled(site, operator);
       const running = operator.attempt(`${upgrade} --no-rehearsal`, { on });
@@ -47,15 +54,23 @@ export const POSTGRES_UPGRADE: Drill = {
     const absent = site.founders.find((other) => other !== primary)!;
     const running = operator.attempt(upgrade, { on });
     await killAt(site, { primary, step: 'Stopping the primary', victim: absent });
-    const others = site.load.writers.filter(({ store }) => store !== ROWS);
-    await Promise.all([
-      site.load.progress(2, others),
-      until(() => primary.log.includes('has upgraded the database'), PATIENCE),
-    ]);
-    await Promise.all([absent.start(), primary.kill().then(() => primary.start())]);
+    await untilToolRuns(primary);
+    // However long pg_upgrade takes, everything else is served.
+    const tools = processesIn(primary, /upgrade\/\w+\/run$/).filter((id) => signal(id, 'SIGSTOP'));
+    await site.load.progress(
+      5,
+      site.load.writers.filter(({ store }) => store !== ROWS),
+    );
+    assert.match((await operator.attempt('synod health', { on })).stdout, /PostgreSQL is being upgraded/);
+    for (const id of tools) signal(id, 'SIGCONT');
+    await until(() => primary.log.includes('has upgraded the database'), PATIENCE);
+    await absent.start();
+    await primary.kill();
+    await primary.start();
     assert.match((await running).stdout, /The upgrade is complete/);
     assert.ok((await settled(site, operator)).major > oldMajor);
     await site.verify();
+    await operator.follow([backUp, 'synod backup verify /mnt/backups'], withTarget);
 
     await operator.follow([`synod postgres restore before.backup --data-dir restored --postgres-bin BOTH`], {
       on,
@@ -85,24 +100,40 @@ async function killAt(
 ): Promise<void> {
   const from = primary.log.length;
   await until(step, () => primary.log.includes(step, from), PATIENCE);
-  if (step.startsWith('Running'))
-    await until(
-      'pg_upgrade runs a server',
-      () => directoriesInUse(victim).some((path) => /upgrade\/.*data$/.test(path)),
-      PATIENCE,
-    );
+  if (step.startsWith('Running')) await untilToolRuns(victim);
   await victim.kill();
   site.plan.say(`killed ${victim.name} at "${step}"`);
-  await until('its processes have ended', () => directoriesInUse(victim).length === 0, PATIENCE);
+  await until('its processes have ended', () => processesIn(victim, /postgres/).length === 0, PATIENCE);
 }
 
-function directoriesInUse({ dataDir }: Machine): string[] {
-  return readdirSync('/proc').flatMap((id) => {
-    try {
-      return [readlinkSync(`/proc/${id}/cwd`)].filter((path) => path.startsWith(dataDir));
-    } catch {
-      // It is no process, or has just ended.
-      return [];
-    }
-  });
+function untilToolRuns(machine: Machine): Promise<void> {
+  return until(
+    'pg_upgrade runs a server',
+    () => processesIn(machine, /upgrade\/.*data$/).length > 0,
+    PATIENCE,
+  );
+}
+
+/** By their working directory. */
+function processesIn({ dataDir }: Machine, place: RegExp): number[] {
+  return readdirSync('/proc')
+    .map(Number)
+    .filter((id) => {
+      try {
+        const path = readlinkSync(`/proc/${id}/cwd`);
+        return path.startsWith(dataDir) && place.test(path);
+      } catch {
+        // It is no process, or has just ended.
+        return false;
+      }
+    });
+}
+
+/** False: the process has ended. */
+function signal(id: number, name: NodeJS.Signals): boolean {
+  try {
+    return process.kill(id, name);
+  } catch {
+    return false;
+  }
 }

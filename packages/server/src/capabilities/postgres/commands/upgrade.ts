@@ -98,7 +98,9 @@ async function untilServed(members: AnyMember, major: number): Promise<void> {
     }
     if (primary !== undefined && troubles.length === late.length) break;
   }
-  console.log('The upgrade is complete. Take a new backup: earlier ones need the old version’s programs.');
+  console.log(
+    'The upgrade is complete. Run "synod backup create" now. Earlier backups need the old version’s programs.',
+  );
 }
 
 /** Keeps its connection, because a member checks a password only while its PostgreSQL runs. */

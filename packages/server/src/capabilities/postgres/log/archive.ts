@@ -170,11 +170,11 @@ export class WalArchive implements StateMachine {
       const name = state.phase === 'upgrading' ? stagedBaseName(state) : content.baseName;
       this.files.write(name, command.offset, bytes);
     } else if (command.kind === 'found') content = { ...content, base: command.base, firstLsn: command.lsn };
-    else if (command.kind === 'upgrade') {
+    else if (command.kind === 'upgrade')
       content = { state, base: command.base, baseName: stagedBaseName(state), firstLsn: command.lsn };
-      // It runs after this turn. It frees the old database's space, and a backup without a quorum needs it.
+    // It runs after this turn. It frees the space of the database that has lost, and a backup without a quorum needs it.
+    if (this.state.phase === 'upgrading' && state.phase !== 'upgrading')
       this.save().catch((error) => this.fail(error));
-    }
     if (command.kind === 'wal' || command.kind === 'timeline' || command.kind === 'upgrade') {
       const { founding, timelines } = databaseOf(state);
       this.files.writeWal({ founding, timeline: lastTimeline({ timelines }).id, lsn: command.lsn }, bytes);

@@ -139,7 +139,10 @@ export class UpgradeAttempt {
         say(`Loading the schema into an empty PostgreSQL ${major}.`);
         await Workbench.use(parts, programs, signal, rehearseSchema);
       }
-      if (order.isCheck) return say(`All checks have passed for the upgrade from ${fromMajor} to ${major}.`);
+      if (order.isCheck)
+        return say(
+          `All checks have passed for the upgrade from ${fromMajor} to ${major}. Run "synod backup create" just before it.`,
+        );
       await refuseReplication(server);
       await this.upgrade(bench);
     });
