@@ -134,7 +134,7 @@ test('PG16 B9 every moment between scheduled backups can be reached', OPTIONS, a
   t.after(() => Promise.all([cluster.destroy(), restored.destroy()]));
   const { base } = cluster;
   const target = join(base.directory, 'backups');
-  const backups = async (): Promise<{ id: string; clusterId: string }[]> =>
+  const backups = async (): Promise<{ id: string; clusterId: string; bytes: number }[]> =>
     existsSync(target) ? JSON.parse(await base.synod('backup', 'list', target, '-w', 'json')).backups : [];
   const schedule = [`--backup-target=${target}`, '--backup-keep=100', '--backup-interval=24h'];
   for (const member of cluster.members) member.addFlags(...schedule);
@@ -154,7 +154,9 @@ test('PG16 B9 every moment between scheduled backups can be reached', OPTIONS, a
     const past = await undo(t, of, at, ...flags);
     return `${await valueAt(past.url, NOTES)} ${await past.end('SIGTERM')}`;
   };
-  await backUpAt(await cluster.primary());
+  await eventually('the new database is backed up at once', async () =>
+    (await backups()).some(({ bytes }) => bytes > 2 ** 20),
+  );
   const first = (await backups()).at(-1)!;
   const a = await write(cluster, "create table notes as select 'a' as note");
   const b = await write(cluster, "insert into notes values ('b')");
@@ -162,12 +164,13 @@ test('PG16 B9 every moment between scheduled backups can be reached', OPTIONS, a
   assert.match(await notesAt(cluster, a), /^a .*from the backup/, 'a backup and the held WAL are joined');
 
   const recruit = await cluster.equip(await base.recruit('m4'));
-  recruit.addFlags(...schedule);
+  recruit.addFlags('--backup-target=');
   await eventually('it is added', () => base.synod('member', 'add', 'm4', '--peer-urls', recruit.peerUrl));
   await cluster.start();
   const founder = cluster.members[0]!;
   const heldLsn = firstLsnAt(founder);
-  assert.ok(firstLsnAt(recruit) > heldLsn, 'the new member must borrow the WAL');
+  await eventually('the new member lacks the held WAL', () => firstLsnAt(recruit) > heldLsn);
+  recruit.addFlags(...schedule);
   await backUpAt(recruit);
   await eventually('the saved WAL is let go', () => firstLsnAt(founder) > heldLsn);
   const c = await write(cluster, "insert into notes values ('c')");

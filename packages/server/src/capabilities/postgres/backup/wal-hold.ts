@@ -4,7 +4,7 @@ import type { DiskFigures } from '../../../base/disk/disk-api.ts';
 import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
 import type { BackupSpan } from '../../../host/contract/backup.ts';
 import type { BasicHost } from '../../../host/host.ts';
-import { HISTORY, savedSpans } from '../../../services/backup/taking/backup-history.ts';
+import { HISTORY, PRESENT_LOGS, savedSpans } from '../../../services/backup/taking/backup-history.ts';
 import type { WalArchive } from '../log/archive.ts';
 import type { ArchiveContent } from '../log/archive-image.ts';
 import type { DatabaseFacts } from '../log/log-state.ts';
@@ -24,9 +24,13 @@ export class WalHold {
     this.host = host;
   }
 
-  /** An idle archive would not notice that a backup has its WAL, or that the disk has filled. */
+  /** Tells the schedule of a new database. An idle archive would not notice that a backup has its WAL, or that the disk has filled. */
   follow(current: () => WalArchive | undefined, stopped: AbortSignal): void {
     if (this.host.config.backups.schedule === undefined) return;
+    this.host.members.serve(PRESENT_LOGS, () => {
+      const { database, phase } = current()?.state ?? {};
+      return database !== undefined && phase === 'serving' ? [logOf(database)] : [];
+    });
     let lastLsn = 0;
     const timer = setInterval(async () => {
       await this.refresh();

@@ -52,6 +52,8 @@ export interface KnownBackups {
 
 /** Each of the two members learns of the other's backups. */
 export const HISTORY = question<readonly BackupEvent[], KnownBackups>('backup-history', 3_000);
+/** The logs of which a backup would have a span now. A member asks itself, and gets an error if no capability has logs. */
+export const PRESENT_LOGS = question<null, string[]>('backup-logs', 1_000);
 const FILE = 'backups.json';
 const VERSION = 1;
 

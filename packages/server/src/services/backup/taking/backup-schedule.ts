@@ -13,6 +13,7 @@ import {
   type BackupEvent,
   type BackupHistory,
   eventOfBackup,
+  PRESENT_LOGS,
   savedSpans,
 } from './backup-history.ts';
 import { type BackupJob, type BackupOutcome, BackupProcess, type CallsOfSchedule } from './backup-process.ts';
@@ -29,6 +30,8 @@ export class BackupSchedule {
   private working: Promise<void> | undefined;
   private process: BackupProcess | undefined;
   private isStopped = false;
+  /** Each new log makes one backup due. After a failure the usual pauses apply. */
+  private readonly triedLogs = new Set<string>();
 
   constructor(host: Host, plan: BackupPlan, history: BackupHistory, act: CallsOfSchedule['act']) {
     this.host = host;
@@ -67,12 +70,18 @@ export class BackupSchedule {
 
   private async takeIfDue(): Promise<void> {
     const { host, plan, history } = this;
+    if (host.service.status().leader !== host.service.memberId) return;
+    // The moments of a new log can be reached only from its first backup on.
+    const logs = await host.members.ask(host.service.memberId, PRESENT_LOGS, null).catch(() => []);
+    const isNew = (log: string) =>
+      !this.triedLogs.has(log) && !savedSpans(history.events, plan.target).some((span) => span.log === log);
     const isOurTurn = () =>
       !this.isStopped &&
       host.service.status().leader === host.service.memberId &&
-      isDue(history.events, plan, host.time.nowMs());
+      (logs.some(isNew) || isDue(history.events, plan, host.time.nowMs()));
     // A former leader may have taken it, or be taking it.
     if (!isOurTurn() || (await history.exchange()).running !== undefined || !isOurTurn()) return;
+    for (const log of logs) this.triedLogs.add(log);
     const { name: member } = host.config;
     const { target } = plan;
     const atMs = host.time.nowMs();
