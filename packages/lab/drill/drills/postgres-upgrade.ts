@@ -106,7 +106,7 @@ async function killAt(
   await until('its processes have ended', () => processesIn(victim, /postgres/).length === 0, PATIENCE);
 }
 
-function untilToolRuns(machine: Machine): Promise<void> {
+function untilToolRuns(machine: Machine): Promise<true> {
   return until(
     'pg_upgrade runs a server',
     () => processesIn(machine, /upgrade\/.*data$/).length > 0,

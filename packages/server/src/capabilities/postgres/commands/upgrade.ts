@@ -2,8 +2,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import type { OperatorRequest, PostgresStatus } from '../proxy/operator-requests.ts';
+import type { UpgradeProgress } from '../roles/upgrade-terms.ts';
 import { QUESTION_MS, WATCH_MS } from '../settings/limits.ts';
-import type { UpgradeProgress } from '../upgrade/attempt.ts';
 import { UNREACHABLE_MS } from '../upgrade/limits.ts';
 import type { UpgradeView } from '../upgrade/questions.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';

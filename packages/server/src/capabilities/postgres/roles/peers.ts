@@ -6,11 +6,11 @@ import type { BaseCopy } from '../log/log-state.ts';
 import type { MovedSession } from '../moving/session-state.ts';
 import type { BuildFacts } from '../server/builds.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
-import type { UpgradeQuestion } from '../upgrade/questions.ts';
 import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import type { StartupRequest } from '../wire/messages.ts';
 import type { ArchiveRequest } from './archive-source.ts';
+import type { UpgradeQuestion } from './upgrade-terms.ts';
 
 /** The number is the version of the requests. A member that has not heard of a removal yet has another group (PG16). */
 const streamNameOf = (group: string): string => `${group}/1`;

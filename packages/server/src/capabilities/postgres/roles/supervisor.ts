@@ -33,7 +33,6 @@ import {
   WATCH_MS,
 } from '../settings/limits.ts';
 import { UPGRADE_DIRECTORY } from '../settings/settings.ts';
-import type { UpgradeAttempt } from '../upgrade/attempt.ts';
 import { inTime } from '../waiting/changes.ts';
 import { ArchiveFetcher } from './archive-fetcher.ts';
 import { DiskKeeper } from './disk-keeper.ts';
@@ -47,6 +46,7 @@ import { isAlone, otherVoters, type RoleParts } from './role-parts.ts';
 import { StallWatch } from './stall-watch.ts';
 import { Standby } from './standby.ts';
 import { reigns, steer } from './steering.ts';
+import type { RunningUpgrade } from './upgrade-terms.ts';
 
 /** After this many failures in a row, the server's files are suspect. */
 const FAILURES_BEFORE_REBUILD = 3;
@@ -72,7 +72,7 @@ export class Supervisor {
   standby: Standby | undefined;
   primary: Primary | undefined;
   /** This member's last attempt, also after its end. */
-  upgrade: UpgradeAttempt | undefined;
+  upgrade: RunningUpgrade | undefined;
   /** Since the member started. */
   rebuilds = 0;
   /** Since the server last caught up. */
@@ -284,7 +284,7 @@ export class Supervisor {
     const { directory, archive, log, stopped } = this.parts;
     await directory.endOrphan();
     if (existsSync(join(directory.path, UPGRADE_DIRECTORY)))
-      await (await import('../upgrade/workbench.ts')).removeWorkbenches(directory);
+      await (await import('../server/workbench-files.ts')).removeWorkbenches(directory);
     if (directory.isTrusted(systemId) && (await directory.hasWholeSegments())) return;
     if (await this.rewinds()) return;
     this.become('rebuilding');

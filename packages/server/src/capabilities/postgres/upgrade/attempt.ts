@@ -4,50 +4,30 @@ import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import type { MemberId } from '@synod/consensus';
 import { databaseOf, type WalCommand, type WalLogState } from '../log/log-state.ts';
 import { segmentName, segmentStart } from '../log/positions.ts';
-import type { PrimaryRouter } from '../proxy/router.ts';
 import { seedLog } from '../roles/founding.ts';
 import type { Primary } from '../roles/primary.ts';
 import type { RoleParts } from '../roles/role-parts.ts';
+import type { RunningUpgrade, UpgradeOrder, UpgradeProgress } from '../roles/upgrade-terms.ts';
 import type { ServerProcess } from '../server/server-process.ts';
 import { WATCH_MS } from '../settings/limits.ts';
 import { mendDatabases, refuseReplication, surveyDatabases } from './databases.ts';
 import { DECISION_BYTES_MAX } from './limits.ts';
-import { checkMembers, defaultMajor, meetMembers } from './member-checks.ts';
+import { checkMembers, defaultMajor, meetMembers, type UpgradeRouter } from './member-checks.ts';
 import { checkFiles, rehearseSchema, upgradeFiles } from './pg-upgrade.ts';
 import { Workbench } from './workbench.ts';
 
-export interface UpgradeOrder {
-  /** Undefined: the latest that all members have. */
-  readonly major: number | undefined;
-  readonly isCheck: boolean;
-  readonly rehearses: boolean;
-}
-
-export interface UpgradeProgress {
-  readonly id: string;
-  readonly member: MemberId;
-  readonly reign: number;
-  readonly fromMajor: number;
-  /** For the operator. Only grows. */
-  readonly lines: string[];
-  /** Set at the end. Only the log says whether the database was upgraded. */
-  ending?: { readonly failure?: string };
-}
-
-export interface ServingPrimary {
+interface ServingPrimary {
   readonly primary: Primary;
   readonly server: ServerProcess;
 }
 
-export class UpgradeAttempt {
+export class UpgradeAttempt implements RunningUpgrade {
   readonly order: UpgradeOrder;
   readonly progress: UpgradeProgress;
-  /** Resolves when its files and processes are gone. Never rejects. */
   readonly ended: Promise<void>;
-  private readonly router: PrimaryRouter;
+  private readonly router: UpgradeRouter;
   private readonly parts: RoleParts;
   private readonly serving: ServingPrimary;
   private readonly aborting = new AbortController();
@@ -57,7 +37,7 @@ export class UpgradeAttempt {
 
   /** @param names of the members, by their ids */
   constructor(
-    router: PrimaryRouter,
+    router: UpgradeRouter,
     serving: ServingPrimary,
     order: UpgradeOrder,
     names: Readonly<Record<string, string>>,
@@ -89,12 +69,10 @@ export class UpgradeAttempt {
       });
   }
 
-  /** Whether all checks have passed, and this primary should step down. */
-  awaitsStopOf(primary: Primary): boolean {
+  awaitsStopOf(primary: object): boolean {
     return this.stage === 'ready' && primary === this.serving.primary && !this.aborting.signal.aborted;
   }
 
-  /** Call it when the server has stopped with all of its WAL in the log. */
   proceed(): Promise<void> {
     this.stage = 'stopped';
     this.parts.changes.notify();

@@ -1,16 +1,10 @@
 /** What an upgrade asks the databases before `pg_upgrade`, and mends in them afterwards. */
+import type { DatabaseSurvey } from '../roles/upgrade-terms.ts';
 import type { PostgresPrograms } from '../server/programs.ts';
 import type { ServerProcess } from '../server/server-process.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 import { JOBS } from './limits.ts';
 import type { Workbench } from './workbench.ts';
-
-export interface DatabaseSurvey {
-  readonly bytes: number;
-  readonly extensions: readonly string[];
-  /** Those of functions in C. */
-  readonly libraries: readonly string[];
-}
 
 /** `pg_upgrade` or the base copy would drop these positions without a word. */
 const POSITIONS = `select format('The logical slot %I would be lost. Let its reader catch up, drop it, and create it again afterwards', slot_name)

@@ -3,19 +3,27 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MemberId } from '@synod/consensus';
 import { databaseOf } from '../log/log-state.ts';
-import type { PrimaryRouter } from '../proxy/router.ts';
-import type { PostgresReport } from '../roles/peers.ts';
+import type { PostgresPeerRequest, PostgresReport } from '../roles/peers.ts';
 import type { RoleParts } from '../roles/role-parts.ts';
-import { type DatabaseNeeds, PLATFORM, without } from '../server/builds.ts';
+import type { Supervisor } from '../roles/supervisor.ts';
+import type { DatabaseSurvey, UpgradeNeeds } from '../roles/upgrade-terms.ts';
+import { PLATFORM, without } from '../server/builds.ts';
 import { findPrograms, type PostgresPrograms } from '../server/programs.ts';
 import { quoted } from '../server/server-directory.ts';
 import { STALL_MS } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
-import type { DatabaseSurvey } from './databases.ts';
 import { TRIAL_MS } from './limits.ts';
 import { Workbench } from './workbench.ts';
 
-export type UpgradeNeeds = DatabaseNeeds & DatabaseSurvey;
+export interface UpgradeRouter {
+  readonly supervisor: Supervisor;
+  /** Also answers for this member. */
+  ask(
+    member: MemberId,
+    question: Extract<PostgresPeerRequest, { kind: 'report' | 'upgrade' }>,
+    timeoutMs: number,
+  ): Promise<unknown>;
+}
 
 const OLD_TOOLS = ['pg_ctl', 'pg_controldata', 'pg_resetwal'];
 const NEW_TOOLS = ['pg_upgrade', ...OLD_TOOLS, 'pg_dump', 'pg_dumpall', 'pg_restore', 'psql', 'vacuumdb'];
@@ -32,7 +40,7 @@ interface CheckedMember {
 
 /** At the primary. Rejects unless all members of the group are well. */
 export function meetMembers(
-  router: PrimaryRouter,
+  router: UpgradeRouter,
   names: Readonly<Record<string, string>>,
 ): Promise<CheckedMember[]> {
   const { voters, learners } = router.supervisor.parts.replica.status().membership;
@@ -60,7 +68,7 @@ export function defaultMajor(current: number, members: readonly Pick<CheckedMemb
 
 /** At the primary. Resolves to its own new programs, or rejects with what each member lacks. */
 export async function checkMembers(
-  router: PrimaryRouter,
+  router: UpgradeRouter,
   members: readonly CheckedMember[],
   { major, survey }: { major: number; survey: DatabaseSurvey },
 ): Promise<PostgresPrograms> {
@@ -76,7 +84,13 @@ export async function checkMembers(
       );
   });
   const { features = directory.programs.features } = databaseOf(archive.state);
-  const programs = await findPrograms(settings, { major, platform: PLATFORM, features });
+  const programs = await findPrograms(settings, { major, platform: PLATFORM, features }).catch(
+    async (error) => {
+      // A build without the tools is of no use, whatever else it lacks.
+      needTools(await findPrograms(settings, { major, platform: PLATFORM, features: [] }), NEW_TOOLS);
+      throw error;
+    },
+  );
   needTools(directory.programs, OLD_TOOLS);
   needTools(programs, NEW_TOOLS);
   const needs = { ...survey, major, platform: PLATFORM, features: programs.features };

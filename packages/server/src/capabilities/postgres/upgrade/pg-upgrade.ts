@@ -3,9 +3,10 @@ import { createReadStream } from 'node:fs';
 import { rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ServerDirectory } from '../server/server-directory.ts';
+import { OLD_DIRECTORY } from '../server/workbench-files.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
 import { JOBS, TOOL_OUTPUT_MAX } from './limits.ts';
-import { OLD_DIRECTORY, type Workbench } from './workbench.ts';
+import type { Workbench } from './workbench.ts';
 
 /** While the primary serves. */
 export function checkFiles(bench: Workbench): Promise<void> {

@@ -1,25 +1,20 @@
 /** What the command and the members ask about an upgrade. The attempt lives at the primary, so it outlasts any connection. */
 import { type MemberId, unreachable } from '@synod/consensus';
 import { databaseOf, type WalLogState } from '../log/log-state.ts';
-import type { PrimaryRouter } from '../proxy/router.ts';
 import { catchUp } from '../replication/reign.ts';
+import type {
+  RunningUpgrade,
+  UpgradeOrder,
+  UpgradeProgress,
+  UpgradeQuestion,
+} from '../roles/upgrade-terms.ts';
 import { availableMajors } from '../server/programs.ts';
 import { QUESTION_MS, STALL_MS } from '../settings/limits.ts';
-import { UpgradeAttempt, type UpgradeOrder, type UpgradeProgress } from './attempt.ts';
-import { tryVersion, type UpgradeNeeds } from './member-checks.ts';
+import { UpgradeAttempt } from './attempt.ts';
+import { tryVersion, type UpgradeRouter } from './member-checks.ts';
 
 /** The cluster version from which all members know these questions, and the entries of an upgrade. */
 const UPGRADE_VERSION = 10;
-
-export type UpgradeQuestion =
-  | { readonly about: 'majors' }
-  | { readonly about: 'trial'; readonly needs: UpgradeNeeds }
-  | {
-      readonly about: 'begin';
-      readonly order: UpgradeOrder;
-      readonly names: Readonly<Record<string, string>>;
-    }
-  | { readonly about: 'progress' | 'cancel'; readonly id: string };
 
 /** The log's state is read from a quorum, after the progress. */
 export interface UpgradeView extends Pick<WalLogState, 'reign' | 'phase' | 'seedBytes'> {
@@ -28,7 +23,7 @@ export interface UpgradeView extends Pick<WalLogState, 'reign' | 'phase' | 'seed
   readonly progress: UpgradeProgress | null;
 }
 
-export async function answerAboutUpgrade(router: PrimaryRouter, question: UpgradeQuestion): Promise<unknown> {
+export async function answerAboutUpgrade(router: UpgradeRouter, question: UpgradeQuestion): Promise<unknown> {
   const { parts, upgrade } = router.supervisor;
   switch (question.about) {
     case 'majors':
@@ -56,7 +51,7 @@ export async function answerAboutUpgrade(router: PrimaryRouter, question: Upgrad
 
 /** At any member: has the primary begin an attempt, or joins the one under way. */
 export async function beginUpgrade(
-  router: PrimaryRouter,
+  router: UpgradeRouter,
   order: UpgradeOrder,
   names: ReadonlyMap<MemberId, string>,
 ): Promise<unknown> {
@@ -73,7 +68,7 @@ export async function beginUpgrade(
 
 /** At any member. */
 export async function viewUpgrade(
-  router: PrimaryRouter,
+  router: UpgradeRouter,
   about: 'progress' | 'cancel',
   { id, member }: Pick<UpgradeProgress, 'id' | 'member'>,
 ): Promise<UpgradeView> {
@@ -90,9 +85,9 @@ export async function viewUpgrade(
 }
 
 function attemptFor(
-  router: PrimaryRouter,
+  router: UpgradeRouter,
   { order, names }: Extract<UpgradeQuestion, { about: 'begin' }>,
-): UpgradeAttempt {
+): RunningUpgrade {
   const { supervisor } = router;
   const { upgrade, primary, standby } = supervisor;
   if (upgrade !== undefined && upgrade.progress.ending === undefined) {

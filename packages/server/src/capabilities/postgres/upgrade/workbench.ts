@@ -5,7 +5,6 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { chmodSync, closeSync, openSync } from 'node:fs';
-import { readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
 import { databaseOf } from '../log/log-state.ts';
@@ -14,11 +13,9 @@ import type { RoleParts } from '../roles/role-parts.ts';
 import type { PostgresPrograms } from '../server/programs.ts';
 import { ServerDirectory } from '../server/server-directory.ts';
 import { MEMBER_SESSION, ServerProcess } from '../server/server-process.ts';
+import { inWorkbench, OLD_DIRECTORY } from '../server/workbench-files.ts';
 import { MEMBER_NAME, type ServerParameters, SLOT_LIMIT, UPGRADE_DIRECTORY } from '../settings/settings.ts';
 import { TOOL_OUTPUT_MAX } from './limits.ts';
-
-/** In a workbench: the old version's files, once its server has stopped. */
-export const OLD_DIRECTORY = 'old';
 
 /**
  * Runs a command until its standard input closes, which it does however the member ends. `pg_ctl` detaches its servers
@@ -42,9 +39,6 @@ const QUIET: ServerParameters = {
   [SLOT_LIMIT]: '-1',
 };
 
-/** The paths of this process's workbenches. */
-const inUse = new Set<string>();
-
 export class Workbench {
   readonly parts: RoleParts;
   readonly directory: ServerDirectory;
@@ -62,15 +56,10 @@ export class Workbench {
     work: (bench: Workbench) => Promise<Result>,
   ): Promise<Result> {
     const bench = new Workbench(parts, programs, signal);
-    const { path } = bench.directory;
-    inUse.add(path);
-    try {
+    return inWorkbench(bench.directory, async () => {
       bench.variables = await initialize(bench.directory);
-      return await work(bench);
-    } finally {
-      bench.directory.close();
-      await remove(path, programs).finally(() => inUse.delete(path));
-    }
+      return work(bench);
+    });
   }
 
   private constructor(parts: RoleParts, programs: PostgresPrograms, signal: AbortSignal) {
@@ -158,19 +147,4 @@ export class Workbench {
         .join(' '),
     };
   }
-}
-
-/** Removes what a member has left that was killed during an upgrade or its checks. */
-export async function removeWorkbenches({ path, programs }: ServerDirectory): Promise<void> {
-  const all = join(path, UPGRADE_DIRECTORY);
-  for (const name of await readdir(all))
-    if (!inUse.has(join(all, name))) await remove(join(all, name), programs);
-}
-
-async function remove(path: string, programs: PostgresPrograms): Promise<void> {
-  for (const place of [path, join(path, OLD_DIRECTORY)]) {
-    const directory = new ServerDirectory(place, programs);
-    await directory.endOrphan().finally(() => directory.close());
-  }
-  await rm(path, { recursive: true, force: true, maxRetries: 5 });
 }
