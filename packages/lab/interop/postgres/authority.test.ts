@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { connect } from 'node:tls';
+import { ARCHIVE_CALLS } from '../../../server/src/capabilities/postgres/backup/archive-desk.ts';
 import { installBundle } from '../../../server/src/capabilities/postgres/commands/install.ts';
 import {
   OPERATOR_PARAMETER,
   OPERATOR_VERSION,
 } from '../../../server/src/capabilities/postgres/proxy/operator-requests.ts';
-import { ARCHIVE_CALLS } from '../../../server/src/capabilities/postgres/undo/archive-desk.ts';
 import { OPENING, SqlFailure } from '../../../server/src/capabilities/postgres/wire/messages.ts';
 import { passwordSecret } from '../../../server/src/capabilities/postgres/wire/scram.ts';
 import { SqlConnection } from '../../../server/src/capabilities/postgres/wire/sql-connection.ts';

@@ -28,7 +28,7 @@ import { hasRestored } from '../roles/founding.ts';
 import type { RoleParts } from '../roles/role-parts.ts';
 import { PIECE_BYTES, WATCH_MS } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
-import { type ArchiveDesk, type OfferedArchive, piecesOf } from '../undo/archive-desk.ts';
+import { type ArchiveDesk, type OfferedArchive, piecesOf } from './archive-desk.ts';
 import { logOf, type WalHold } from './wal-hold.ts';
 
 export interface ArchiveFacts {

@@ -14,7 +14,6 @@ import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
 import { StandbyFeed } from '../replication/feed.ts';
 import { catchUp, Reign, stretched } from '../replication/reign.ts';
 import { unpackBaseCopy } from '../server/base-copy.ts';
-import { untilEquipped } from '../server/equipment.ts';
 import type { ServerProcess } from '../server/server-process.ts';
 import {
   FIRST_PRIMARY_WAIT_MS,
@@ -36,6 +35,7 @@ import { UPGRADE_DIRECTORY } from '../settings/settings.ts';
 import { inTime } from '../waiting/changes.ts';
 import { ArchiveFetcher } from './archive-fetcher.ts';
 import { DiskKeeper } from './disk-keeper.ts';
+import { untilEquipped } from './equipment.ts';
 import { finishFounding, found, hasRestored } from './founding.ts';
 import { LinkWatch } from './link-watch.ts';
 import { LoginWatch } from './login-watch.ts';

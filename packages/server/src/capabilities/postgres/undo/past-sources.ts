@@ -7,6 +7,7 @@ import { keptLogs, spansOf } from '../../../services/backup/repository/kept-logs
 import type { BackupManifest } from '../../../services/backup/repository/manifest.ts';
 import { type BackupRepository, DamagedFile } from '../../../services/backup/repository/repository.ts';
 import type { ArchiveFacts, WalPartFacts } from '../backup/archive-backup.ts';
+import { type OfferedArchive, piecesOf, type ReadPiece } from '../backup/archive-desk.ts';
 import { logOf } from '../backup/wal-hold.ts';
 import type { ArchiveFiles } from '../log/archive-files.ts';
 import { ArchiveImageReader, newBaseName } from '../log/archive-image.ts';
@@ -15,7 +16,6 @@ import { segmentStart } from '../log/positions.ts';
 import { baseCompressor } from '../server/base-copy.ts';
 import type { RecoverableContent } from '../server/restore-backup.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
-import { type OfferedArchive, piecesOf, type ReadPiece } from './archive-desk.ts';
 import type { WalStretch } from './way-back.ts';
 
 export interface PastSource extends WalStretch {

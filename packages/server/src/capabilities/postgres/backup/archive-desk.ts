@@ -5,13 +5,13 @@ import { STATUS } from '@synod/network/grpc/status.ts';
 import { membersOf } from '../../../host/health.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { OwnCallError } from '../../../host/own-calls.ts';
-import { logOf } from '../backup/wal-hold.ts';
 import { type ArchiveContent, walRecords } from '../log/archive-image.ts';
 import { type BaseCopy, databaseOf, EMPTY_STATE, foundedDatabase, lastTimeline } from '../log/log-state.ts';
 import { catchUp } from '../replication/reign.ts';
 import type { RoleParts } from '../roles/role-parts.ts';
 import { FEED_BYTES, SLOW_DISK_MS, STALL_MS } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
+import { logOf } from './wal-hold.ts';
 
 /** What a member has, with everything that was committed before it was asked. */
 export interface OfferedArchive extends ArchiveContent {

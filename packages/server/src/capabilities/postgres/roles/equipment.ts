@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { foundedDatabase } from '../log/log-state.ts';
-import type { RoleParts } from '../roles/role-parts.ts';
+import { type DatabaseNeeds, misfitOf } from '../server/builds.ts';
+import { findPrograms } from '../server/programs.ts';
 import { STALL_MS, WATCH_MS } from '../settings/limits.ts';
 import { inTime } from '../waiting/changes.ts';
-import { type DatabaseNeeds, misfitOf } from './builds.ts';
-import { findPrograms } from './programs.ts';
+import type { RoleParts } from './role-parts.ts';
 
 /** How often a member that cannot run PostgreSQL tries again. */
 const EQUIP_AGAIN_MS = 3_000;
