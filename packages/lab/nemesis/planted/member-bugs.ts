@@ -75,9 +75,9 @@ export const MEMBER_BUGS: Readonly<Record<string, MemberBug>> = {
     faults: 'partition,kill',
     async plant() {
       const { AnswerGate } = await import('../../../server/src/capabilities/postgres/replication/gate.ts');
-      const { hold } = AnswerGate.prototype;
-      AnswerGate.prototype.hold = function (verdict, expectsWal) {
-        hold.call(this, () => {}, expectsWal);
+      const { holdAnswer } = AnswerGate.prototype;
+      AnswerGate.prototype.holdAnswer = function (verdict, since) {
+        holdAnswer.call(this, () => {}, since);
         verdict(true);
       };
     },
