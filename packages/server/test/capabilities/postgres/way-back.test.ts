@@ -75,13 +75,13 @@ test('PG16 members hold the WAL from where the last backup has left their histor
 
 test('PG16 held WAL takes a quarter of the room, and none near the floor', () => {
   let firstLsn = 0;
-  for (let endLsn = 0; endLsn <= 5_000; endLsn += 10)
+  for (let endLsn = 0; endLsn <= 5_300; endLsn += 10)
     firstLsn = Math.max(
       firstLsn,
       affordableLsn({ firstLsn, endLsn }, { freeBytes: 1_000 - endLsn + firstLsn, floorBytes: 100 }),
     );
-  assert.equal(firstLsn, 4_800);
-  assert.equal(affordableLsn({ firstLsn, endLsn: 5_000 }, { freeBytes: 200, floorBytes: 100 }), 5_000);
+  assert.equal(firstLsn, 5_100);
+  assert.equal(affordableLsn({ firstLsn, endLsn: 5_300 }, { freeBytes: 200, floorBytes: 100 }), 5_300);
 });
 
 test('B9 a log is kept only after an older scheduled backup of its cluster', () => {
