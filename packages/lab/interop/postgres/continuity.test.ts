@@ -241,7 +241,10 @@ describe('PostgreSQL across changes of the primary', { skip, timeout: SUITE_TIME
     const counts = (): Promise<number[]> =>
       Promise.all(['rebuilds_total', 'takeovers_total'].map((name) => primary.metric(name)));
     const before = await counts();
-    const writer = await sessionAfter("create table notes as select 'answered' as note", primary.url);
+    const writer = await sessionAfter(
+      "set synchronous_commit = off; create table notes as select 'answered' as note",
+      primary.url,
+    );
     const inside = await behindGate(primary);
     const flushers = await inside.query(
       "select pid from pg_stat_activity where backend_type = 'walwriter' or query like 'execute probe%'",

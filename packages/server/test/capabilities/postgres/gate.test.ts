@@ -31,7 +31,7 @@ function world() {
     },
     /** @param seenLsn what the lookout says */
     answer(name: string, seenLsn: number, since = gate.now()) {
-      gate.lookout = { look: () => seenLsn };
+      gate.lookout = { look: () => seenLsn, endsInCommit: true };
       gate.holdAnswer((mayPass) => verdicts.push(mayPass ? name : `not ${name}`), since);
       return nextTurn();
     },
@@ -67,7 +67,6 @@ test('PG14 an answer needs no probe if there is nothing new, but waits behind a 
   assert.deepEqual([verdicts.join(), probes.length], ['quiet', 0]);
   await answer('commit', 200);
   await answer('read', 0);
-  questions[1]!(true);
   await probed(300);
   accept(199);
   assert.equal(verdicts.join(), 'quiet');
@@ -91,7 +90,7 @@ test('PG14 a commit whose answer was refused still holds up later answers', asyn
 test('PG2 a question counts only for requests that arrived before it was asked', async () => {
   const { gate, answer, verdicts, questions } = await warmWorld();
   const early = gate.now();
-  gate.confirm(early);
+  gate.expectAnswer();
   const late = gate.now();
   questions[0]!(true);
   await answer('early', 0, early);
@@ -159,9 +158,10 @@ test('PG2 WAL that was proposed before an answer does not prove the reign', asyn
 });
 
 test('PG1 a quorum that is asked at the request does not replace the probe', async () => {
-  const { gate, hold, probed, accept, verdicts, questions } = world();
-  await hold('read');
-  gate.confirm(gate.now());
+  const { gate, answer, probed, accept, verdicts, questions } = world();
+  const since = gate.now();
+  gate.expectAnswer();
+  await answer('read', Number.POSITIVE_INFINITY, since);
   questions[0]!(true);
   await probed(200);
   assert.equal(verdicts.join(), '');

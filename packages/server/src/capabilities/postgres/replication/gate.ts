@@ -9,7 +9,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { atTurnEnd } from '@synod/network/timers/turn-end.ts';
-import { GATHER_MS, QUESTIONS_MAX, QUORUM_WAIT_MS, RETRY_FIRST_MS } from '../settings/limits.ts';
+import { GATHER_MS, OWN_FLUSH_MS, QUORUM_WAIT_MS, RETRY_FIRST_MS } from '../settings/limits.ts';
 import type { Reign } from './reign.ts';
 import type { WalLookout } from './wal-lookout.ts';
 
@@ -41,7 +41,7 @@ const UNKNOWN = Number.POSITIVE_INFINITY;
 
 export class AnswerGate {
   /** Without it, every answer needs a probe. */
-  lookout: Pick<WalLookout, 'look'> | undefined;
+  lookout: Pick<WalLookout, 'look' | 'endsInCommit'> | undefined;
   private readonly reign: GateReign;
   private readonly probe: () => Promise<Probed>;
   /** In the order in which they pass. */
@@ -50,16 +50,20 @@ export class AnswerGate {
   private gathered: Held[] = [];
   /** False at first and after a refusal: no earlier answer waits for what the lookout has seen. */
   private isLookEnough = false;
-  /** Questions to a quorum have rising numbers. */
-  private readonly questions = { wanted: 0, asked: 0, confirmed: 0, open: 0 };
+  /** Questions to a quorum have rising numbers. One is open at a time. `wasShared`: several answers have waited for the last. */
+  private readonly questions = { asked: 0, confirmed: 0, isOpen: false, wasShared: false };
   private isProbing = false;
-  /** Set while the next probe waits for the WAL of an earlier one. */
+  /** Whether the last gathered answer waits only for a commit, which its session flushes unless `synchronous_commit` is off. */
+  private mayFlushItself = false;
+  /** Set while the next probe waits for that, or for the WAL of an earlier probe. */
   private gatherTimer: NodeJS.Timeout | undefined;
   private isClosed = false;
   /** When the oldest answer last came closer to passing. */
   private progressAtMs = 0;
   /** When PostgreSQL last answered a probe, and with which position. */
   lastProbe = { atMs: performance.now(), lsn: 0 };
+  /** The highest position that an answer has waited for. */
+  awaitedLsn = 0;
 
   constructor(reign: GateReign, probe: () => Promise<Probed>) {
     this.reign = reign;
@@ -74,10 +78,9 @@ export class AnswerGate {
     return { askedQuestions: this.questions.asked, proposedLsn: this.reign.proposedLsn };
   }
 
-  /** Asks a quorum whether the reign has outlasted a moment. An early call lets the question overlap the query. */
-  confirm({ askedQuestions }: GateMoment): void {
-    this.questions.wanted = Math.max(this.questions.wanted, askedQuestions + 1);
-    this.ask();
+  /** Call it after `now`, so that the quorum is asked during the query. Under load, later questions and commits serve many answers at once. */
+  expectAnswer(): void {
+    if (this.held.length === 0 && !this.questions.wasShared) this.ask();
   }
 
   /** Waits for all WAL that the server has flushed, too. Verdicts come in the order of the calls. */
@@ -110,8 +113,11 @@ export class AnswerGate {
     }
     this.isLookEnough = true;
     if (this.held.push(answer) === 1) this.progressAtMs = performance.now();
-    if (this.isFlushed(answer)) this.confirmUnlessByWal(answer);
-    else this.gathered.push(answer);
+    if (answer.lsn !== UNKNOWN) this.awaitedLsn = Math.max(this.awaitedLsn, answer.lsn);
+    if (!this.isFlushed(answer)) {
+      this.gathered.push(answer);
+      this.mayFlushItself = answer.lsn !== UNKNOWN && this.lookout?.endsInCommit === true;
+    }
     this.release();
   }
 
@@ -119,28 +125,41 @@ export class AnswerGate {
     return lsn <= this.lastProbe.lsn || lsn <= this.reign.proposedLsn;
   }
 
-  private confirmUnlessByWal({ lsn, since }: Held): void {
-    if (Math.max(lsn, this.reign.proposedLsn) <= since.proposedLsn) this.confirm(since);
+  /** False if the answer is confirmed, or if WAL that is on its way will confirm it. */
+  private needsQuestion({ lsn, since }: Held): boolean {
+    return (
+      this.questions.confirmed <= since.askedQuestions &&
+      Math.max(lsn, this.reign.proposedLsn) <= since.proposedLsn
+    );
   }
 
   private ask(): void {
     const { questions } = this;
-    if (this.isClosed || questions.wanted <= questions.asked || questions.open >= QUESTIONS_MAX) return;
-    const number = ++questions.asked;
-    questions.open++;
-    this.reign.confirm((isConfirmed) => {
-      questions.open--;
-      if (!isConfirmed) return void setTimeout(() => this.confirm(this.now()), RETRY_FIRST_MS);
-      questions.confirmed = Math.max(questions.confirmed, number);
+    if (this.isClosed || questions.isOpen) return;
+    questions.asked++;
+    questions.isOpen = true;
+    const end = (): void => {
+      questions.isOpen = false;
       this.release();
-      this.ask();
+    };
+    this.reign.confirm((isConfirmed) => {
+      if (!isConfirmed) return void setTimeout(end, RETRY_FIRST_MS);
+      questions.confirmed = questions.asked;
+      questions.wasShared = this.held.length > 1;
+      end();
     });
   }
 
   private planProbe(): void {
     if (this.isProbing || this.gathered.length === 0) return;
-    if (this.reign.acceptedLsn >= this.lastProbe.lsn) this.beginProbe();
-    else this.gatherTimer ??= setTimeout(() => this.beginProbe(), GATHER_MS);
+    if (this.gathered.every((answer) => this.isFlushed(answer))) {
+      this.gathered = [];
+      clearTimeout(this.gatherTimer);
+      this.gatherTimer = undefined;
+    } else if (this.reign.acceptedLsn < this.lastProbe.lsn)
+      this.gatherTimer ??= setTimeout(() => this.beginProbe(), GATHER_MS);
+    else if (this.mayFlushItself) this.gatherTimer ??= setTimeout(() => this.beginProbe(), OWN_FLUSH_MS);
+    else this.beginProbe();
   }
 
   private beginProbe(): void {
@@ -160,10 +179,7 @@ export class AnswerGate {
       this.planProbe();
       await recorded;
     }
-    for (const answer of answers) {
-      answer.lsn = Math.min(answer.lsn, lsn);
-      this.confirmUnlessByWal(answer);
-    }
+    for (const answer of answers) answer.lsn = Math.min(answer.lsn, lsn);
     this.release();
   }
 
@@ -172,6 +188,7 @@ export class AnswerGate {
       try {
         const probed = await this.probe();
         this.lastProbe = { atMs: performance.now(), lsn: probed.lsn };
+        this.awaitedLsn = Math.max(this.awaitedLsn, probed.lsn);
         return probed;
       } catch {
         // The primary gives up if `lastProbe` gets too old.
@@ -196,6 +213,7 @@ export class AnswerGate {
       this.progressAtMs = performance.now();
       held.shift()?.verdict(true);
     }
+    if (held[0] !== undefined && this.needsQuestion(held[0])) this.ask();
     this.planProbe();
   }
 

@@ -94,8 +94,7 @@ export class GatedStream extends Duplex {
     const start = chunk.toString('latin1', 0, GUESSED_BYTES);
     this.isLastRequestBegin = BEGIN.test(start);
     this.request = { moment: this.gate.now(), atMs: performance.now() };
-    if (!this.isLastRequestBegin && !this.hasWrittenAlone && !COMMITS.test(start))
-      this.gate.confirm(this.request.moment);
+    if (!this.isLastRequestBegin && !this.hasWrittenAlone && !COMMITS.test(start)) this.gate.expectAnswer();
     if (writeDirectly(this.socket, chunk)) done();
     else this.socket.once('drain', done);
   }

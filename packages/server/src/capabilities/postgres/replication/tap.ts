@@ -16,8 +16,8 @@ export interface TapOptions {
   readonly timeline: WalTimeline;
   readonly fromLsn: number;
   readonly broke: (error: Error) => void;
-  /** The last position that the gate has flushed. */
-  readonly probedLsn?: () => number;
+  /** The last position that an answer at the gate has waited for. */
+  readonly awaitedLsn?: () => number;
   readonly holds?: VacuumHolds;
 }
 
@@ -52,7 +52,7 @@ export async function runTap(options: TapOptions): Promise<boolean> {
 
 async function stream(
   connection: SqlConnection,
-  { server, reign, timeline, fromLsn, probedLsn, holds }: TapOptions,
+  { server, reign, timeline, fromLsn, awaitedLsn, holds }: TapOptions,
 ): Promise<void> {
   const nextLsn = (): number => Math.max(fromLsn, reign.proposedLsn);
   let timer: NodeJS.Timeout | undefined;
@@ -62,9 +62,9 @@ async function stream(
     const lsn = int64(reign.acceptedLsn);
     connection.stream.write(message(COPY.data, Buffer.from('r'), lsn, lsn, lsn, int64(0), Buffer.of(0)));
   };
-  // A session that waits for the acknowledgement has flushed its commit itself, usually beyond the gate's position.
+  // A session that waits for the acknowledgement has not answered yet, so its commit usually lies beyond the gate's position.
   const accepted = (): void => {
-    if (reign.acceptedLsn > (probedLsn?.() ?? 0)) acknowledge();
+    if (reign.acceptedLsn > (awaitedLsn?.() ?? 0)) acknowledge();
     else timer ??= setTimeout(acknowledge, ACKNOWLEDGE_MS);
   };
   await connection.send(

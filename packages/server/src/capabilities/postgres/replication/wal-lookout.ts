@@ -27,6 +27,8 @@ const UNSEEN_MANAGERS = new Set(
 );
 /** `XLOG_FPI_FOR_HINT` of manager 0: the image of a page that a query has only read. */
 const HINT_IMAGE = 0xa0;
+/** `XLOG_XACT_COMMIT` of manager 1, and the bits that name it. */
+const COMMIT = { kind: 0x100, mask: 0xff70 };
 
 const PAGE_DATA_BYTES = PAGE_BYTES - PAGE_HEADER_BYTES;
 const LONGER_HEADER_BYTES = SEGMENT_HEADER_BYTES - PAGE_HEADER_BYTES;
@@ -44,6 +46,8 @@ export function uint64At(bytes: Buffer, at: number): number {
 }
 
 export class WalLookout {
+  /** Whether the last look has returned the end of a commit record. */
+  endsInCommit = false;
   private readonly memory: WalMemory;
   private seen = { next: 0, last: 0 };
   /** Of the last record that counted as revealed for its id alone. */
@@ -58,6 +62,7 @@ export class WalLookout {
   /** The end of the last record since the previous look that an answer can reveal. 0: there is none. Infinite: only a probe can tell. */
   look(): number {
     const { memory, seen } = this;
+    this.endsInCommit = false;
     try {
       this.seen = memory.reserved();
       if (memory.haveSlotsChanged()) return Number.POSITIVE_INFINITY;
@@ -80,7 +85,9 @@ export class WalLookout {
       if (length < RECORD_HEADER_BYTES || previousLsn !== lsnOfPosition(last)) return end;
       last = next;
       next += Math.ceil(length / 8) * 8;
-      if (this.canBeRevealed(last)) revealed = next;
+      if (!this.canBeRevealed(last)) continue;
+      revealed = next;
+      this.endsInCommit = (this.wordAt(last + AT.kind) & COMMIT.mask) === COMMIT.kind;
     }
     return next === end ? revealed : end;
   }

@@ -92,7 +92,7 @@ export class Primary {
       fromLsn: timeline.startLsn,
       broke,
       holds: parts.holds,
-      probedLsn: () => this.gate.lastProbe.lsn,
+      awaitedLsn: () => this.gate.awaitedLsn,
     });
     this.gate.hold(() => {});
     this.brake = new WriteBrake(parts, { server, reign, keeper, gate: this.gate });

@@ -17,8 +17,8 @@ export const FEED_BYTES = MIB;
 export const THRIFTY_INTERVAL_MS = 20;
 /** The gate's next probe waits at most this long for the WAL of the one before it, and gathers answers meanwhile. */
 export const GATHER_MS = 4;
-/** Questions of the gate that may be on their way to a quorum. Further requests share the next one. */
-export const QUESTIONS_MAX = 1;
+/** The gate waits this long for the WAL of a commit before a probe flushes it. */
+export const OWN_FLUSH_MS = 1;
 /** A question that was asked at a request counts for this long. A slower answer, such as a lock after a wait, needs a new one. */
 export const EARLY_QUESTION_MS = 10;
 /** The gate reads at most this much new WAL for an answer. With more, the answer waits for all of it. */

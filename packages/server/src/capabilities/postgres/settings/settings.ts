@@ -52,8 +52,8 @@ export const CAPACITIES: Readonly<Record<string, number>> = {
 };
 
 export const DEFAULT_PARAMETERS: ServerParameters = {
-  // The gate flushes for all sessions at once, and holds every answer until a quorum has the commits before it.
-  synchronous_commit: 'off',
+  // The gate holds every answer until a quorum has the commits before it. A flush only hands the WAL to the tap.
+  synchronous_commit: 'local',
   timezone: 'UTC',
   default_text_search_config: 'pg_catalog.english',
   log_checkpoints: 'off',
