@@ -92,7 +92,8 @@ async function growTo(megabytes: number): Promise<void> {
     await addMegabytes(cluster.url, Math.ceil(Math.min(STEP_MEGABYTES, megabytes - size))).catch(
       ({ message }) => say(`a step of the load has failed: ${message}`),
     );
-    if (step % 10 === 0) say(`loaded ${Math.round(size)} MB`);
+    if (step % 10 === 0)
+      say(`loaded ${Math.round(size)} MB, with at most ${Math.round(peak.memoryBytes / MB)} MB of memory`);
   }
   await valueAt(cluster.url, 'checkpoint');
   await replayed();
@@ -148,6 +149,7 @@ async function measureAt(megabytes: number): Promise<void> {
   const recruit = await replaceMember(cluster, old, `new${megabytes}`);
   record('new member, from its start to standby, ms', [await msUntilStandby(recruit)]);
   await sample(recruit);
+  record('peak memory of the new member, MB', [memoryOf(recruit.processId!) / MB]);
   record('peak memory of a member, MB', [peak.memoryBytes / MB]);
   const bound = Math.round(3 * (await databaseMegabytes()) + 3_000);
   const isWithin = peak.diskBytes / MB <= bound;
