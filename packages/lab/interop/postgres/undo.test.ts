@@ -18,6 +18,7 @@ import {
   type PostgresMember,
   SUITE_TIMEOUT_MS,
   skipLong,
+  synodPostgres,
   valueAt,
 } from './cluster.ts';
 
@@ -215,4 +216,36 @@ test('PG16 a member near its floor holds no WAL for backups, and the gap is repo
   await backUpWith('--min-free-bytes=0', '--backup-interval=5s');
   assert.match(member.log(), /postgres WAL has a gap before the backup/);
   await assert.rejects(undo(t, cluster, lost), /These times can:(\n {2}20.* to 20.*){2}/);
+});
+
+test('the last commit before an upgrade can be reached, and a partitioned table comes back whole', {
+  ...OPTIONS,
+  skip: OPTIONS.skip || (!POSTGRES_BIN.includes(':') && 'needs SYNOD_POSTGRES_BIN=OLD:NEW'),
+}, async (t) => {
+  const cluster = await PostgresCluster.prepare({ memberCount: 1 });
+  t.after(() => cluster.destroy());
+  const target = join(cluster.base.directory, 'backups');
+  cluster.members[0]!.addFlags(`--backup-target=${target}`);
+  const { url } = await cluster.start();
+  await eventually('a backup has the database', () =>
+    readFileSync(join(cluster.members[0]!.options.dataDir, 'backups.json'), 'utf8').includes('"branch"'),
+  );
+  const before = await write(
+    cluster,
+    `create table events (id int) partition by list (id);
+    create table rest partition of events default; insert into events values (7)`,
+  );
+  await synodPostgres('upgrade', '--no-rehearsal', '--url', url);
+  const old = await eventually('the backup ends', () => undo(t, cluster, before));
+  assert.equal(await valueAt(old.url, 'table events'), '7');
+  await old.end('SIGINT');
+
+  const after = await write(cluster, 'insert into events values (1)');
+  await write(cluster, 'drop table events');
+  const past = await undo(t, cluster, after);
+  await execute('sh', ['-c', past.copyBack.replace('TABLE', 'events')], {
+    env: { ...process.env, DATABASE_URL: url },
+  });
+  assert.equal(await valueAt(url, 'select sum(id) from events'), '8');
+  await past.end('SIGINT');
 });

@@ -24,7 +24,7 @@ export const POSTGRES_FLAGS = {
   'postgres-bin': works(
     'string',
     '',
-    'directories with postgres and initdb (OLD:NEW), or npm; empty: the machine’s, else npm’s',
+    'directories with postgres and initdb (NEW:OLD), or npm; empty: the machine’s, else npm’s',
   ),
   'postgres-password-file': works(
     'string',

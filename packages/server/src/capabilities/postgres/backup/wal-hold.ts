@@ -28,8 +28,11 @@ export class WalHold {
   follow(current: () => WalArchive | undefined, stopped: AbortSignal): void {
     if (this.host.config.backups.schedule === undefined) return;
     this.host.members.serve(PRESENT_LOGS, () => {
-      const { database, phase } = current()?.state ?? {};
-      return database !== undefined && phase === 'serving' ? [logOf(database)] : [];
+      const { database, phase, reign } = current()?.state ?? {};
+      if (database === undefined) return [];
+      // A new name makes a backup due, which saves the last WAL of the old version.
+      if (phase === 'upgrading') return [`${logOf(database)} as frozen in ${reign}`];
+      return phase === 'serving' ? [logOf(database)] : [];
     });
     let lastLsn = 0;
     const timer = setInterval(async () => {

@@ -72,7 +72,7 @@ async function untilDecided(members: AnyMember, attempt: UpgradeProgress): Promi
     if (outcome === 'upgraded') return view.major;
     if (outcome.failure === undefined) return undefined;
     throw new Error(
-      `the database stays at PostgreSQL ${fromMajor} with all its data. You can run the command again.\n${outcome.failure}`,
+      `the database stays at PostgreSQL ${fromMajor} with all its data. Run the command again when this is mended:\n${outcome.failure}`,
     );
   }
 }

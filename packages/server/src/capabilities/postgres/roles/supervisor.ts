@@ -164,6 +164,8 @@ export class Supervisor {
 
   /** Otherwise a later backup would send the changes in the WAL a second time, as the pages of the next base copy. */
   async renewBaseCopy(): Promise<void> {
+    // The backup must capture the old version before the decision.
+    if (this.parts.archive.state.phase === 'upgrading') return;
     await this.parts.changes.until(() => this.unreplayedBytes < SEGMENT_BYTES, REBASE_REPLAY_MS);
     await this.disk.copying;
     this.copyIfDue('backup');
@@ -302,11 +304,11 @@ export class Supervisor {
     const mark = await directory.primaryMark();
     if (mark === undefined) return false;
     this.become('rewinding');
+    log.info('rewinds the files that PostgreSQL had as the primary');
     try {
       const { reuseFiles } = await import('./rewind.ts');
       await reuseFiles(this.parts, mark).finally(archive.pin());
       await directory.trust(mark.systemId);
-      log.info('PostgreSQL goes on with the files that it had as the primary');
       return true;
     } catch (error) {
       stopped.throwIfAborted();

@@ -150,10 +150,15 @@ async function keepOpen(context: Context, order: PastOrder): Promise<void> {
       const path = join(past.directory.programs.directory, name);
       return existsSync(path) ? shellWord(path) : name;
     });
-    const copyBack = `PGPASSWORD=${password} ${dump} -Fc -t TABLE -d ${shellWord(`postgresql://${user}@${place}`)} | ${restore} --single-transaction -d "$DATABASE_URL"`;
+    const knowsPartitions = past.directory.programs.major >= 16;
+    const table = knowsPartitions ? '--table-and-children TABLE' : '-t TABLE';
+    const copyBack = `PGPASSWORD=${password} ${dump} -Fc ${table} -d ${shellWord(`postgresql://${user}@${place}`)} | ${restore} --single-transaction -d "$DATABASE_URL"`;
     report(context, { timeMs, url, databases, copyBack }, [
       `The database of that moment is open, read-only:\n  ${url}`,
       `To copy a dropped table back, run this in another terminal:\n  ${copyBack}`,
+      ...(knowsPartitions
+        ? []
+        : ['A partitioned table comes back empty unless you add -t for each partition.']),
       ...(databases.length > 1
         ? [`For another database, change its name in both URLs: ${databases.join(', ')}`]
         : []),

@@ -28,7 +28,7 @@ export interface UpgradeRouter {
 const OLD_TOOLS = ['pg_ctl', 'pg_controldata', 'pg_resetwal'];
 const NEW_TOOLS = ['pg_upgrade', ...OLD_TOOLS, 'pg_dump', 'pg_dumpall', 'pg_restore', 'psql', 'vacuumdb'];
 const HOW_TO_INSTALL =
-  'Install it beside the old version. If the member has --postgres-bin, restart it with --postgres-bin OLD:NEW';
+  'Install it beside the old version. If the member has --postgres-bin, restart it with --postgres-bin NEW:OLD';
 
 interface CheckedMember {
   readonly id: MemberId;
