@@ -247,7 +247,7 @@ export class TestCluster {
   async upgraded(): Promise<void> {
     for (const { running } of this.members) {
       const metrics = async () => (await fetch(`http://127.0.0.1:${running!.clientPorts[0]}/metrics`)).text();
-      while (!/^synod_cluster_version [^1]/m.test(await metrics()))
+      while (!/^synod_cluster_version (?!1$)/m.test(await metrics()))
         await new Promise((resolve) => setTimeout(resolve, 100));
     }
   }
