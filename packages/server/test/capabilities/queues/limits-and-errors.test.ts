@@ -215,12 +215,12 @@ test('the limit of messages in flight: a standard queue refuses, and a FIFO queu
   }
 });
 
-/** A call while every read of the queues fails with this code, or throws without one. */
+/** A call while every linearizable read fails with this code, or throws without one. */
 function whileReadsFail(code?: string): Promise<unknown> {
   const { ask } = services[0]!;
   const failing = mock.method(services[0]!, 'ask', (...call: { complete(result: object): void }[]) => {
-    // The member's own timers read other modules meanwhile.
-    if (!Object.is(call[0], queuesModule)) return Reflect.apply(ask, services[0], call);
+    // The member's own timers make local reads meanwhile.
+    if (!call[1]) return Reflect.apply(ask, services[0], call);
     assert.ok(code);
     call[3]!.complete({ kind: 'serviceFailure', code });
   });
