@@ -170,6 +170,8 @@ export class EtcdClient {
       options.needsLeader ?? (!isLocal && (hasOthers || this.options.awaitsLeaderItself === true));
     let delayMs = RETRY_DELAY_MS_MIN;
     let wasSent = false;
+    /** The failure before a try that has hardly any time. It says more than that the try could not connect. */
+    let earlier: GrpcStatus | undefined;
     const staleFrom = options.takesStale
       ? Math.min(this.options.endpoints.length - 1, TRIES_BEFORE_STALE)
       : Infinity;
@@ -180,9 +182,9 @@ export class EtcdClient {
         this.ready(takesLocalToken) ??
         (await this.signedIn(Math.min(deadline ?? Infinity, this.deadline()), takesLocalToken).catch(
           (error: unknown) => {
-            throw wasSent && error instanceof CallFailure
-              ? new CallFailure(error.kind, error.status, false)
-              : error;
+            if (!(error instanceof CallFailure)) throw error;
+            if (earlier && error.kind === 'unreachable') throw new CallFailure('call', earlier, !wasSent);
+            throw wasSent ? new CallFailure(error.kind, error.status, false) : error;
           },
         ));
       const { token } = this.signIn;
@@ -218,6 +220,7 @@ export class EtcdClient {
       const staysHere = !hasOthers && status.text === NO_LEADER_TEXT;
       if (!staysHere) this.connection.leave(channel);
       await this.clock.pause(delayMs, this.connection.closed);
+      if (deadline !== undefined && this.left(deadline) < delayMs) earlier = status;
       delayMs = Math.min(2 * delayMs, staysHere ? LEADER_POLL_MS : RETRY_DELAY_MS_MAX);
     }
   }

@@ -10,6 +10,7 @@ import { createServer as createTlsServer } from 'node:tls';
 import { type StubAnswer, StubServer } from '@synod/client/test/stub-server.ts';
 import { selfSigned } from '@synod/network/test/tls/self-signed.ts';
 import { until } from '@synod/network/test/until.ts';
+import { SYSTEM_CLOCK } from '@synod/network/timers/timer-clock.ts';
 import { runClientCommand } from '../../../src/cli/run-client-command.ts';
 import { RecordedTerminal, run } from './recorded-terminal.ts';
 
@@ -37,6 +38,19 @@ test('does not retry a write with unknown outcome, which could apply twice', asy
   const ran = await run([`--endpoints=${first.endpoint},${second.endpoint}`, 'put', 'a', '1']);
   assert.deepEqual(ran, { code: 1, stdout: '', stderr: 'Error: the connection was lost\n' });
   assert.deepEqual([first.calls.length, second.calls.length], [1, 0]);
+});
+
+test('a last try without time to connect does not hide why the member has refused', async (context) => {
+  const text = 'the group has no quorum';
+  const stub = await StubServer.start(context, () => ({ kind: 'failure', code: 14, text }));
+  context.mock.method(SYSTEM_CLOCK, 'pause', async () => {
+    context.mock.method(SYSTEM_CLOCK, 'nowMs', () => performance.now() + 5_000);
+    context.mock.method(SYSTEM_CLOCK, 'setTimeout', (job: () => void) => {
+      queueMicrotask(job);
+      return setTimeout(() => {});
+    });
+  });
+  assert.match((await run([`--endpoints=${stub.endpoint}`, 'get', 'a'])).stderr, new RegExp(text));
 });
 
 test('sends its deadline to the server; a timeout says what to do', async (context) => {
