@@ -230,22 +230,21 @@ test('the last commit before an upgrade can be reached, and a partitioned table 
   await eventually('a backup has the database', () =>
     readFileSync(join(cluster.members[0]!.options.dataDir, 'backups.json'), 'utf8').includes('"branch"'),
   );
+  const table = '"Big events"';
   const before = await write(
     cluster,
-    `create table events (id int) partition by list (id);
-    create table rest partition of events default; insert into events values (7)`,
+    `create table ${table} (id int) partition by list (id);
+    create table "The rest" partition of ${table} default; insert into ${table} values (7)`,
   );
+  async function sumAfterDropAndUndo(at: string): Promise<string> {
+    await write(cluster, `drop table ${table}`);
+    const past = await eventually('the backup ends', () => undo(t, cluster, at));
+    const env = { ...process.env, DATABASE_URL: url };
+    await execute('sh', ['-c', past.copyBack.replace('TABLE', table)], { env });
+    await past.end('SIGINT');
+    return valueAt(url, `select sum(id) from ${table}`);
+  }
   await synodPostgres('upgrade', '--no-rehearsal', '--url', url);
-  const old = await eventually('the backup ends', () => undo(t, cluster, before));
-  assert.equal(await valueAt(old.url, 'table events'), '7');
-  await old.end('SIGINT');
-
-  const after = await write(cluster, 'insert into events values (1)');
-  await write(cluster, 'drop table events');
-  const past = await undo(t, cluster, after);
-  await execute('sh', ['-c', past.copyBack.replace('TABLE', 'events')], {
-    env: { ...process.env, DATABASE_URL: url },
-  });
-  assert.equal(await valueAt(url, 'select sum(id) from events'), '8');
-  await past.end('SIGINT');
+  assert.equal(await sumAfterDropAndUndo(before), '7');
+  assert.equal(await sumAfterDropAndUndo(await write(cluster, `insert into ${table} values (1)`)), '8');
 });

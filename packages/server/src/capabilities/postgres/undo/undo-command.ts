@@ -33,6 +33,9 @@ const FLAGS = {
 
 type Context = CommandContext<typeof FLAGS>;
 
+/** Before version 16, `pg_dump` takes only the partitions that it is told. */
+const TABLE_OPTIONS =
+  'select $$-t$$ || coalesce(relid, t) from cast($$TABLE$$ as regclass) t left join pg_partition_tree(t) on true';
 const NO_OFFERS = { archives: [], target: '', keyFile: '' };
 const timeText = (timeMs: number): string => new Date(timeMs).toISOString();
 
@@ -133,6 +136,21 @@ async function backupsIn(
   }
 }
 
+/** The password stays out of the arguments, which other users of the machine can see. */
+function copyBackCommand({ user, password, directory: { programs } }: PastDatabase, place: string): string {
+  const [psql, dump, restore] = ['psql', 'pg_dump', 'pg_restore'].map((name) => {
+    const path = join(programs.directory, name);
+    return existsSync(path) ? shellWord(path) : name;
+  });
+  const atCopy = (command: string): string =>
+    `PGPASSWORD=${password} ${command} -d ${shellWord(`postgresql://${user}@${place}`)}`;
+  const dumping =
+    programs.major >= 16
+      ? [`${dump} -Fc --table-and-children 'TABLE'`]
+      : [`${psql} -XAt0 -c '${TABLE_OPTIONS}'`, `xargs -0r ${dump} -Fc`];
+  return [...dumping.map(atCopy), `${restore} --single-transaction -d "$DATABASE_URL"`].join(' | ');
+}
+
 async function keepOpen(context: Context, order: PastOrder): Promise<void> {
   const { terminal, environment } = context;
   const { way, timeMs, interrupted } = order;
@@ -146,19 +164,10 @@ async function keepOpen(context: Context, order: PastOrder): Promise<void> {
     const usual = /\/\/[^/]*\/([^?]+)/.exec(environment['DATABASE_URL'] ?? '')?.[1] ?? 'postgres';
     const place = `127.0.0.1:${port}/${names.includes(usual) ? usual : names[0]}?sslmode=disable`;
     const url = `postgresql://${user}:${password}@${place}`;
-    const [dump, restore] = ['pg_dump', 'pg_restore'].map((name) => {
-      const path = join(past.directory.programs.directory, name);
-      return existsSync(path) ? shellWord(path) : name;
-    });
-    const knowsPartitions = past.directory.programs.major >= 16;
-    const table = knowsPartitions ? '--table-and-children TABLE' : '-t TABLE';
-    const copyBack = `PGPASSWORD=${password} ${dump} -Fc ${table} -d ${shellWord(`postgresql://${user}@${place}`)} | ${restore} --single-transaction -d "$DATABASE_URL"`;
+    const copyBack = copyBackCommand(past, place);
     report(context, { timeMs, url, databases, copyBack }, [
       `The database of that moment is open, read-only:\n  ${url}`,
       `To copy a dropped table back, run this in another terminal:\n  ${copyBack}`,
-      ...(knowsPartitions
-        ? []
-        : ['A partitioned table comes back empty unless you add -t for each partition.']),
       ...(databases.length > 1
         ? [`For another database, change its name in both URLs: ${databases.join(', ')}`]
         : []),
