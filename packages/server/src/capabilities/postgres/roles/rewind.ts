@@ -31,13 +31,13 @@ const SEGMENT_PATH = /^pg_wal\/[\dA-F]{24}/;
 /** In a row, the first value follows the number of columns and its own length. */
 const FIRST_VALUE_AT = 6;
 
-export type WayBack =
+export type ReusePlan =
   | { readonly kind: 'rebuild'; readonly reason: string }
   /** The files' timeline is still the last in the log. */
   | { readonly kind: 'unreplaced' }
   | { readonly kind: 'rewind'; readonly forkLsn: number };
 
-export function wayBack(mark: PrimaryMark, pageCache: string | undefined, state: WalLogState): WayBack {
+export function planReuse(mark: PrimaryMark, pageCache: string | undefined, state: WalLogState): ReusePlan {
   const { systemId, timelines } = databaseOf(state);
   if (pageCache === undefined || mark.pageCache !== pageCache)
     return { kind: 'rebuild', reason: 'a restart of the machine or its volume may have lost writes to them' };
@@ -55,15 +55,15 @@ export async function reuseFiles(parts: RoleParts, mark: PrimaryMark): Promise<v
   for (let serverSeenMs = performance.now(); ; await changes.next(WATCH_MS)) {
     stopped.throwIfAborted();
     const reports = await Promise.all(otherVoters(parts).map((id) => peers.report(id, QUESTION_MS)));
-    const way = wayBack(mark, directory.pageCache, archive.state);
-    if (way.kind === 'rebuild') throw new Error(way.reason);
+    const plan = planReuse(mark, directory.pageCache, archive.state);
+    if (plan.kind === 'rebuild') throw new Error(plan.reason);
     if (reports.some(mayServe)) {
       serverSeenMs = performance.now();
       if (!canRewind) throw new Error(`${directory.programs.directory} has no pg_rewind`);
       const hasPrimary = archive.state.phase === 'serving' && reports.some((one) => one?.role === 'primary');
-      if (way.kind === 'rewind' && hasPrimary) return rewind(parts, mark, way.forkLsn);
+      if (plan.kind === 'rewind' && hasPrimary) return rewind(parts, mark, plan.forkLsn);
     } else {
-      const reign = way.kind === 'unreplaced' ? Reign.resume(parts) : undefined;
+      const reign = plan.kind === 'unreplaced' ? Reign.resume(parts) : undefined;
       if (reign !== undefined) return completeLog(parts, mark, reign).finally(() => reign.end());
       if (performance.now() - serverSeenMs > PRIMARY_WAIT_MS) throw new Error('no other member serves');
     }
