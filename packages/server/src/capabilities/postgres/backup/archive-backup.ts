@@ -52,7 +52,7 @@ export interface ArchiveBackupParts {
 export const REPLAYS_DIRECTORY = 'replays';
 
 const PAGE_BYTES = 8192;
-/** About how much smaller a base copy is than its files. */
+/** About how much smaller a base copy is than its files. Earlier releases did not record their size. */
 const USUAL_COMPRESSION = 3;
 
 export class ArchiveBackup implements BackupShare {
@@ -115,7 +115,7 @@ export class ArchiveBackup implements BackupShare {
       {
         name: 'postgres base copy',
         facts: { appliedIndex, base } satisfies ArchiveFacts,
-        estimatedBytes: USUAL_COMPRESSION * base.bytes,
+        estimatedBytes: base.unpackedBytes ?? USUAL_COMPRESSION * base.bytes,
         chunkBytes: PAGE_BYTES,
         runs: () => [{ stamp: baseName, read: () => unpacked(files, baseName) }],
       },

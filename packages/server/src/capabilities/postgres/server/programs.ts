@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { STALL_MS } from '../settings/limits.ts';
 import { BUNDLED, type PostgresSettings } from '../settings/settings.ts';
 import { type BuildFacts, buildFactsOf, type DatabaseNeeds, misfitOf } from './builds.ts';
-import { findBundle, linkLibraries, sharedCopy } from './bundle.ts';
+import { BUNDLE_VERSION, findBundle, linkLibraries, sharedCopy } from './bundle.ts';
 
 export interface PostgresPrograms extends BuildFacts {
   readonly directory: string;
@@ -35,8 +35,6 @@ const USUAL_DIRECTORIES = [
   '/{opt/homebrew,usr/local}/opt/postgresql*/bin',
   '/Applications/Postgres.app/Contents/Versions/*/bin',
 ];
-const REMEDY =
-  'Install it from your system’s packages, or with "synod postgres install DIRECTORY". If it is not found, name its programs with --postgres-bin';
 
 const run = promisify(execFile);
 
@@ -61,8 +59,11 @@ export async function findPrograms(
   const first = candidates.find(({ major }) => major === database?.major) ?? candidates[0];
   const chosen = candidates.find(fits);
   if (chosen !== undefined) return chosen;
-  if (first !== undefined) throw new Error(`${misfitOf(database, first)}. ${REMEDY}`);
-  throw new Error(`PostgreSQL ${database?.major ?? `${MAJOR_MIN} or later`} is not installed. ${REMEDY}`);
+  const isDefaultRelease = database === undefined || database.major === Number.parseInt(BUNDLE_VERSION, 10);
+  const install = `synod postgres install DIRECTORY${isDefaultRelease ? '' : ' --release VERSION'}`;
+  const remedy = `Install it from your system’s packages, or npm’s build with "${install}". If it is not found, name its programs with --postgres-bin`;
+  if (first !== undefined) throw new Error(`${misfitOf(database, first)}. ${remedy}`);
+  throw new Error(`PostgreSQL ${database?.major ?? `${MAJOR_MIN} or later`} is not installed. ${remedy}`);
 }
 
 /** The major versions among which `findPrograms` chooses, apart from its last resort. */
