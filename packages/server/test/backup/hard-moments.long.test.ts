@@ -16,7 +16,7 @@ import {
 } from '@synod/coordination';
 import type { QueueStore } from '@synod/coordination/queues/queue-store.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
-import { persistently, until } from '@synod/network/test/until.ts';
+import { eventually, persistently, until } from '@synod/network/test/until.ts';
 import { QueueBackup } from '../../src/capabilities/queues/queue-backup.ts';
 import type { HostedGroups } from '../../src/engine/groups/hosted-groups.ts';
 import type { Host } from '../../src/host/host.ts';
@@ -101,9 +101,12 @@ test('B2 while messages move between two groups, no backup loses or doubles one'
       ({ id } = await backUp(asked, target));
       assert.equal(await messagesIn(target, id), MESSAGES);
     }
-    // The planted bug: any moment suits.
-    const bug = t.mock.method(QueueBackup.prototype, 'obstacle', () => undefined);
-    await until(
+    // The planted bug: only a bad moment suits. On a busy machine, a backup seldom meets one by chance.
+    const { obstacle } = QueueBackup.prototype;
+    const bug = t.mock.method(QueueBackup.prototype, 'obstacle', function (this: QueueBackup) {
+      return obstacle.call(this) === undefined ? 'the groups agree' : undefined;
+    });
+    await eventually(
       'the bug loses or doubles a message',
       async () => (await messagesIn(target, (await backUp(asked, target)).id)) !== MESSAGES,
     );
