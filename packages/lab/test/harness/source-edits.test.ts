@@ -6,11 +6,18 @@ import { test } from 'node:test';
 import { PLANTED_BUGS, SMALL_LIMITS } from '../../crash-images/source-edits.ts';
 import { DRILL_BUGS } from '../../drill/plant.ts';
 import { ROOT } from '../../harness/paths.ts';
+import { POSTGRES_BUGS } from '../../interop/postgres/plant.ts';
 import { SHOP_BUGS } from '../../interop/sdk/orders/planted.ts';
 
 const sources = globSync(['packages/*/src/**/*.ts', 'examples/*/*.ts'], { cwd: ROOT });
 
-for (const [name, edits] of Object.entries({ PLANTED_BUGS, SMALL_LIMITS, DRILL_BUGS, SHOP_BUGS }))
+for (const [name, edits] of Object.entries({
+  PLANTED_BUGS,
+  SMALL_LIMITS,
+  DRILL_BUGS,
+  POSTGRES_BUGS,
+  SHOP_BUGS,
+}))
   test(`each edit of ${name} finds its text`, () => {
     for (const { file, find } of Object.values(edits)) {
       const paths = sources.filter((path) => path.endsWith(file));

@@ -2,11 +2,18 @@
 import assert from 'node:assert/strict';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
 import { AnswerGate, type Probed } from '../../../src/capabilities/postgres/replication/gate.ts';
 import { GatedStream } from '../../../src/capabilities/postgres/replication/gated-stream.ts';
-import { QUORUM_WAIT_MS } from '../../../src/capabilities/postgres/settings/limits.ts';
+import {
+  GATHER_MS,
+  QUORUM_WAIT_MS,
+  RETRY_FIRST_MS,
+} from '../../../src/capabilities/postgres/settings/limits.ts';
 import { message } from '../../../src/capabilities/postgres/wire/messages.ts';
+
+/** Resolves after the gate's running timers of up to this length, and the jobs that they defer. */
+const afterTimers = (lengthMs: number) => delay(lengthMs).then(() => nextTurn());
 
 function world() {
   const probes: ((probed: Probed) => void)[] = [];
@@ -36,7 +43,7 @@ function world() {
       return nextTurn();
     },
     async probed(lsn: number, recorded?: Promise<void>) {
-      while (probes.length === 0) await nextTurn();
+      await afterTimers(GATHER_MS);
       probes.shift()!({ lsn, recorded });
       return nextTurn();
     },
@@ -193,7 +200,7 @@ test('a question that fails is asked again, and the new one counts for all earli
     await probed(100);
   }
   for (const question of questions.splice(0)) question(false);
-  while (questions.length === 0) await nextTurn();
+  await afterTimers(RETRY_FIRST_MS);
   assert.equal(verdicts.join(), '');
   questions[0]!(true);
   assert.equal(verdicts.join(), 'first,second');
