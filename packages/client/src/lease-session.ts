@@ -64,14 +64,17 @@ export async function* leaseRenewals(
   stop: AbortSignal = new AbortController().signal,
 ): AsyncGenerator<LeaseKeepAliveResponse> {
   const renewal = new Renewal(client);
-  const stopped = new Promise<void>((resolve) =>
-    stop.addEventListener('abort', () => resolve(), { once: true }),
-  );
+  // A race with one lasting promise would keep every answer in memory.
+  let giveUp: ((answer: undefined) => void) | undefined;
+  stop.addEventListener('abort', () => giveUp?.(undefined), { once: true });
   // The TTL is not known yet.
   let aliveUntilMs = performance.now() + client.options.commandTimeoutMs;
   let retryMs = RETRY_DELAY_MS_MIN;
   try {
     while (!stop.aborted) {
+      const stopped = new Promise<undefined>((resolve) => {
+        giveUp = resolve;
+      });
       const answer = await Promise.race([renewal.ask(lease), stopped]);
       if (answer === undefined) return;
       if ('failure' in answer) {

@@ -47,11 +47,17 @@ export class MemberCalls implements MemberQuestions {
     { name, timeoutMs }: Question<Input, Output>,
     input: Input,
   ): Promise<Output> {
-    const late = AbortSignal.timeout(timeoutMs + this.streams.travelMs(memberId(member)));
+    // The timer must end with the question, because it keeps the reply in memory.
+    const timeout = new AbortController();
+    const timer = setTimeout(
+      () => timeout.abort(),
+      timeoutMs + this.streams.travelMs(memberId(member)),
+    ).unref();
+    const late = timeout.signal;
     const reply = await Promise.race([
       member === this.self ? this.answer(name, input) : this.askPeer(member, [name, input], late),
       once(late, 'abort').then((): Reply => ({ error: `no answer within ${timeoutMs / 1000} s` })),
-    ]);
+    ]).finally(() => clearTimeout(timer));
     if ('error' in reply) throw new Error(reply.error);
     return reply.output as Output;
   }
