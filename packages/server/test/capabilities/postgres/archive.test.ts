@@ -8,6 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { type Epoch, logIndex, type MemberId, memberId, type StateImage } from '@synod/consensus';
+import { ArchiveDesk, piecesOf } from '../../../src/capabilities/postgres/backup/archive-desk.ts';
 import { WalArchive } from '../../../src/capabilities/postgres/log/archive.ts';
 import { ArchiveFiles } from '../../../src/capabilities/postgres/log/archive-files.ts';
 import { positionOf } from '../../../src/capabilities/postgres/log/archive-image.ts';
@@ -36,6 +37,7 @@ import {
 } from '../../../src/capabilities/postgres/roles/archive-fetcher.ts';
 import { type ArchiveRequest, sendRound } from '../../../src/capabilities/postgres/roles/archive-source.ts';
 import { MessageStream } from '../../../src/capabilities/postgres/wire/message-stream.ts';
+import { MemberCalls } from '../../../src/host/member-calls.ts';
 
 const ONE = memberId('0000000000000001');
 const TWO = memberId('0000000000000002');
@@ -129,6 +131,21 @@ test('PG1 a reign does not take the WAL of its successor for its own', async (co
   log.add(3, { kind: 'takeover', member: TWO }).add(3, timeline(3, 4), 'XYZ');
   assert.equal(reign.acceptedLsn, START + 4);
   assert.equal(await new Promise((resolve) => reign.confirm(resolve)), false);
+});
+
+test('an undo reads what it was offered, although a new base copy has replaced that', async (context) => {
+  const { archive } = new TestLog(context).found('first'.padEnd(SEGMENT_BYTES + 2, '\0'));
+  const members = new MemberCalls(ONE, { serve() {}, travelMs: () => 0 } as never);
+  const replica = { read: (done: () => void) => done() };
+  const parts = { self: ONE, archive, replica, disk: { figures: () => ({}) } };
+  const { read } = new ArchiveDesk(
+    { members, calls: { serve() {} }, config: {} } as never,
+    () => parts as never,
+  );
+  const [offer] = await members.ask<null, never[]>(ONE, { name: 'postgres-offer', timeoutMs: 60_000 }, null);
+  await archive.adoptBase('next.base', { ...BASE, startLsn: START + SEGMENT_BYTES }, 0);
+  assert.equal(archive.content.firstLsn, START + SEGMENT_BYTES);
+  assert.match(String((await piecesOf(read, offer!, { from: START, to: START + 5 }).next()).value), /first/);
 });
 
 test('a takeover drops a founding that is not complete, with its files', async (context) => {

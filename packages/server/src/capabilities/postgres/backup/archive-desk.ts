@@ -5,6 +5,7 @@ import { STATUS } from '@synod/network/grpc/status.ts';
 import { membersOf } from '../../../host/health.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { OwnCallError } from '../../../host/own-calls.ts';
+import type { WalArchive } from '../log/archive.ts';
 import { type ArchiveContent, walRecords } from '../log/archive-image.ts';
 import { type BaseCopy, databaseOf, EMPTY_STATE, foundedDatabase, lastTimeline } from '../log/log-state.ts';
 import { catchUp } from '../replication/reign.ts';
@@ -62,7 +63,10 @@ export class ArchiveDesk {
     const { host } = this;
     const answers = await askAll(host, await membersOf(host.service), OFFER, null);
     const { target = '', keyFile = '' } = host.config.backups.schedule ?? {};
-    return { archives: [...answers.values()].flat(), target, keyFile };
+    // This member's own archive comes first, because it is the fastest to read.
+    const isOwn = ({ member }: OfferedArchive): number => Number(member === host.service.memberId);
+    const archives = [...answers.values()].flat().sort((one, other) => isOwn(other) - isOwn(one));
+    return { archives, target, keyFile };
   }
 
   readonly read: ReadPiece = async (wanted) => {
@@ -80,6 +84,7 @@ export class ArchiveDesk {
     const { base, baseName, firstLsn, state } = parts.archive.content;
     const founded = foundedDatabase(state);
     if (founded === undefined || base === undefined) return [];
+    keepForReader(parts.archive);
     const shown = {
       ...EMPTY_STATE,
       endLsn: state.endLsn,
@@ -98,17 +103,21 @@ export class ArchiveDesk {
       [from, to].every(Number.isSafeInteger) && from >= 0 && from < to && to - from <= FEED_BYTES;
     if (archive === undefined || database === undefined || logOf(database) !== log || !isValid) return [];
     const { files, content } = archive;
-    // The reader's base copy must outlast the next one, until it asks again.
-    setTimeout(archive.pin(), SLOW_DISK_MS).unref();
+    keepForReader(archive);
     if (baseName !== undefined)
       return /^[\w-]+\.base$/.test(baseName)
         ? [files.read(baseName, from, to - from).toString('base64')]
         : [];
     const timelines = database.timelines.filter(({ id }) => id <= timeline);
-    if (from < content.firstLsn || timelines.length === 0) return [];
+    if (timelines.length === 0) return [];
     const state = { ...content.state, endLsn: to, database: { ...database, timelines } };
     return [Buffer.concat([...walRecords(files, state, from)]).toString('base64')];
   }
+}
+
+/** The files of an offer must outlast a new base copy, until their reader asks again. Reading a removed file fails. */
+function keepForReader(archive: WalArchive): void {
+  setTimeout(archive.pin(), STALL_MS).unref();
 }
 
 /** A range of an offer's WAL as records, or of its base copy as bytes. */
