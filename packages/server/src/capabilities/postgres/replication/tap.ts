@@ -18,6 +18,8 @@ export interface TapOptions {
   readonly broke: (error: Error) => void;
   /** The last position that an answer at the gate has waited for. */
   readonly awaitedLsn?: () => number;
+  /** Hears how far the server has flushed its WAL. */
+  readonly sawFlushed?: (lsn: number) => void;
   readonly holds?: VacuumHolds;
 }
 
@@ -52,7 +54,7 @@ export async function runTap(options: TapOptions): Promise<boolean> {
 
 async function stream(
   connection: SqlConnection,
-  { server, reign, timeline, fromLsn, awaitedLsn, holds }: TapOptions,
+  { server, reign, timeline, fromLsn, awaitedLsn, sawFlushed, holds }: TapOptions,
 ): Promise<void> {
   const nextLsn = (): number => Math.max(fromLsn, reign.proposedLsn);
   let timer: NodeJS.Timeout | undefined;
@@ -87,6 +89,7 @@ async function stream(
       const lsn = Number(body.readBigUInt64BE(1));
       if (lsn !== nextLsn())
         throw new Error(`the WAL goes on at ${lsnText(lsn)} instead of ${lsnText(nextLsn())}`);
+      sawFlushed?.(Number(body.readBigUInt64BE(9)));
       const bytes = body.subarray(WAL_HEADER_BYTES);
       if (lsn === timeline.startLsn)
         reign.proposeWal({ kind: 'timeline', id: timeline.id, lsn, capacities: server.capacities }, bytes);

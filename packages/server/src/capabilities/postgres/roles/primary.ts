@@ -12,6 +12,7 @@ import { stretched } from '../replication/reign.ts';
 import { openWalMemory } from '../replication/server-memory.ts';
 import { runTap } from '../replication/tap.ts';
 import { WalLookout } from '../replication/wal-lookout.ts';
+import { WalPacer } from '../replication/wal-pacer.ts';
 import { BEYOND_MAX_CONNECTIONS, refuseMemberRole, type ServerProcess } from '../server/server-process.ts';
 import {
   ADMISSION_CHECK_MS,
@@ -57,6 +58,7 @@ export class Primary {
   private syncAtMs = performance.now() + PRIMARY_SYNC_MS;
   private syncFailure: Error | undefined;
   private readonly brake: WriteBrake;
+  private readonly pacer: WalPacer;
 
   constructor(
     parts: RoleParts,
@@ -85,6 +87,7 @@ export class Primary {
     void applySlotLimit(parts.settings.parameters, { server, reign, probe });
     const broke = ({ message }: Error): void =>
       parts.log.warn(`reads PostgreSQL's WAL again after an error: ${message}`);
+    this.pacer = new WalPacer(server, reign, parts.log);
     this.tap = runTap({
       server,
       reign,
@@ -92,6 +95,7 @@ export class Primary {
       fromLsn: timeline.startLsn,
       broke,
       holds: parts.holds,
+      sawFlushed: this.pacer.sawFlushed,
       awaitedLsn: () => this.gate.awaitedLsn,
     });
     this.gate.hold(() => {});
@@ -243,6 +247,7 @@ export class Primary {
     this.quorum.close();
     this.slots.close();
     this.brake.close();
+    this.pacer.close();
     this.gate.close();
     for (const session of this.sessions) session.destroy();
   }

@@ -28,6 +28,24 @@ export const UNLOGGED_IDS_MAX = 64;
 /** PostgreSQL hears of accepted WAL this late, unless a session may be waiting for it. */
 export const ACKNOWLEDGE_MS = 10;
 
+/** Long statements are paused while the log lacks much of the primary's WAL. */
+export const PACING = {
+  /** Beyond this backlog, those with a transaction id are paused. */
+  writersBytes: 8 * MIB,
+  /** Beyond this one, all are. A vacuum and the first read of new rows write WAL without an id. */
+  allBytes: 24 * MIB,
+  /** A statement counts as long when it or its transaction has this age. */
+  longMs: 20,
+  /** When the backlog is gone, they first run in slices of this length. A scan can write 10 MB of WAL in a slice. */
+  sliceMs: 10,
+  /** They run freely when the slices have caused no backlog for this long. */
+  slicingMs: 500,
+  /** They get a slice at least this often, because they may hold a lock that others need. */
+  pauseMsMax: 2_000,
+  /** The pacer closes its connection after this long without a backlog. */
+  calmMs: 10_000,
+} as const;
+
 /** The archive collects this many bytes for one write, unless a reader needs them sooner. */
 export const ARCHIVE_WRITE_BYTES = 256 * KIB;
 /** It syncs a file in steps of this size, because one large sync would hold up the journal. */

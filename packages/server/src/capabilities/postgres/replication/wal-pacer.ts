@@ -1,0 +1,131 @@
+/**
+ * Keeps a long statement from writing WAL faster than the log accepts it, because all answers would wait behind that WAL.
+ * The gate paces short statements by holding their answers. PostgreSQL cannot slow a running one, so its process is paused.
+ */
+import type { Writable } from 'node:stream';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Log } from '../../../base/log/log.ts';
+import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
+import type { SystemAccount } from '../server/programs.ts';
+import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
+import { PACING, POLL_MS, WATCH_MS } from '../settings/limits.ts';
+import { MEMBER_NAME } from '../settings/settings.ts';
+import type { SqlConnection } from '../wire/sql-connection.ts';
+import type { Reign } from './reign.ts';
+
+const LONG_STATEMENTS = `select pid, backend_xid is not null from pg_stat_activity
+  where state = 'active' and backend_type <> 'walsender' and usename is distinct from '${MEMBER_NAME}'
+    and least(xact_start, query_start) < now() - interval '${PACING.longMs} ms'`;
+
+/** A shell times the slices, because a busy member would end them late. Its pipe closes however the member ends. */
+const PAUSER = `while read order ids; do
+  if [ $order = slice ]; then kill -CONT $paused; sleep ${PACING.sliceMs / 1000}; fi
+  paused=$ids; kill -STOP $paused
+done; kill -CONT $paused`;
+
+export class WalPacer {
+  private readonly server: ServerProcess;
+  private readonly reign: Reign;
+  private readonly log: Log;
+  private flushedLsn = 0;
+  private isPacing = false;
+  private isClosed = false;
+
+  constructor(server: ServerProcess, reign: Reign, log: Log) {
+    this.server = server;
+    this.reign = reign;
+    this.log = log;
+  }
+
+  readonly sawFlushed = (lsn: number): void => {
+    this.flushedLsn = lsn;
+    if (this.isPacing || !this.isBehind(PACING.writersBytes)) return;
+    this.isPacing = true;
+    void this.server
+      .withConnection((connection) => this.pace(connection), BEYOND_MAX_CONNECTIONS)
+      .catch(({ message }: Error) => {
+        this.log.debug(`cannot pace PostgreSQL's writers: ${message}`);
+        return delay(WATCH_MS);
+      })
+      .then(() => {
+        this.isPacing = false;
+      });
+  };
+
+  close(): void {
+    this.isClosed = true;
+  }
+
+  private isBehind(byBytes: number): boolean {
+    const { acceptedLsn } = this.reign;
+    return !this.isClosed && acceptedLsn > 0 && this.flushedLsn - acceptedLsn > byBytes;
+  }
+
+  /** Resolves when the log has kept up for a while. */
+  private async pace(connection: SqlConnection): Promise<void> {
+    const paused = new PausedProcesses(this.server.directory.programs.account, () => connection.close());
+    let culprits: string[] = [];
+    let behindAtMs = performance.now();
+    // The query below may wait for a lock of a paused process, so a timer gives the slices.
+    const timer = setInterval(() => {
+      if (this.isBehind(PACING.writersBytes)) {
+        behindAtMs = performance.now();
+        if (behindAtMs - paused.sinceMs > PACING.pauseMsMax) paused.giveSlice(culprits);
+      } else paused.giveSlice(performance.now() - behindAtMs < PACING.slicingMs ? culprits : []);
+    }, 2 * PACING.sliceMs);
+    try {
+      for (; !this.isClosed && performance.now() - behindAtMs < PACING.calmMs; await delay(POLL_MS)) {
+        if (!this.isBehind(PACING.writersBytes)) continue;
+        culprits = (await connection.query(LONG_STATEMENTS)).flatMap(([id = '', isWriter]) =>
+          isWriter === 't' || paused.ids.includes(id) || this.isBehind(PACING.allBytes) ? id : [],
+        );
+        paused.add(culprits);
+      }
+    } finally {
+      clearInterval(timer);
+      paused.close();
+    }
+  }
+}
+
+class PausedProcesses {
+  ids: readonly string[] = [];
+  /** When they last ran. */
+  sinceMs = 0;
+  private readonly shell: Writable | undefined;
+
+  constructor(account: SystemAccount | undefined, failed: () => void) {
+    const child = spawnWithoutFiles('/bin/sh', ['-c', PAUSER, 'synod-pacer'], {
+      cwd: '/',
+      env: { PATH: '/usr/bin:/bin' },
+      stdio: ['pipe', 'ignore', 'ignore'],
+      detached: true,
+      uid: account?.uid,
+      gid: account?.gid,
+    });
+    this.shell = child.on('error', failed).stdin?.on('error', failed);
+  }
+
+  add(ids: readonly string[]): void {
+    const all = [...new Set([...this.ids, ...ids])];
+    if (this.ids.length === 0) this.sinceMs = performance.now();
+    if (all.length > this.ids.length) this.send('pause', all);
+  }
+
+  /** Lets them run briefly. Only `stayingIds` are paused again. */
+  giveSlice(stayingIds: readonly string[]): void {
+    if (this.ids.length === 0) return;
+    this.sinceMs = performance.now();
+    this.send('slice', stayingIds);
+  }
+
+  /** Resumes them all. */
+  close(): void {
+    this.shell?.end();
+  }
+
+  private send(order: 'pause' | 'slice', ids: readonly string[]): void {
+    this.ids = ids;
+    this.shell?.write(`${order} ${ids.join(' ')}\n`);
+  }
+}
