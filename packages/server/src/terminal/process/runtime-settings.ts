@@ -51,6 +51,12 @@ export const MEMBER_RUNTIME: RuntimeSettings = {
   },
 };
 
+/** For a child that streams data and keeps little of it. They save a third of a backup's memory. */
+export const SMALL_HEAP_FLAGS = [
+  '--max-semi-space-size=2',
+  ...(V8_MAJOR <= 13 ? ['--heap-growing-percent=50'] : []),
+];
+
 /** The flags that the given options of Node neither set nor turn off. */
 export function missingFlags(flags: readonly string[], given = ''): string[] {
   return flags.filter((flag) => !given.replaceAll('_', '-').includes(flag.replace(/^--(no-)?|=.*/g, '')));

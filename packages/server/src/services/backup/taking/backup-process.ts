@@ -11,6 +11,7 @@ import { endOfChild, spawnWithoutFiles } from '../../../host/child-stdio.ts';
 import type { BackupSpan } from '../../../host/contract/backup.ts';
 import type { Host } from '../../../host/host.ts';
 import type { BackupPlan } from '../../../host/member-config.ts';
+import { missingFlags, SMALL_HEAP_FLAGS } from '../../../terminal/process/runtime-settings.ts';
 import type { TargetCheck } from '../repository/check-target.ts';
 import type { BackupProgress } from '../repository/create-backup.ts';
 import type { BackupSummary } from '../repository/manifest.ts';
@@ -60,7 +61,8 @@ export class BackupProcess {
       new URL(`./backup-worker${extname(import.meta.filename)}`, import.meta.url),
     );
     const cache = getCompileCacheDir();
-    const child = spawnWithoutFiles(process.execPath, ['--no-warnings', program], {
+    const flags = missingFlags(SMALL_HEAP_FLAGS, process.env['NODE_OPTIONS']);
+    const child = spawnWithoutFiles(process.execPath, [...flags, '--no-warnings', program], {
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
       serialization: 'advanced',
       env: { ...(cache && { NODE_COMPILE_CACHE: dirname(cache) }), ...process.env, ...job.plan.variables },
