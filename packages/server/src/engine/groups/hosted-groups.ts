@@ -396,15 +396,13 @@ export class HostedGroups implements Groups, CopyKeeper {
 
   private reportMissing(): void {
     this.reportMissingAtMs = performance.now() + MISSING_INTERVAL_MS;
-    // A learner may still be joining, and no quorum counts it.
-    const voters = this.around.cluster.machine.directory.list().filter(({ isLearner }) => !isLearner);
     for (const record of this.records()) {
-      const missing = voters.filter(({ id }) => !hasOpened(record, id));
+      const missing = this.around.cluster.machine.directory.list().filter(({ id }) => !hasOpened(record, id));
       if (missing.length > 0 && !this.placed.has(record.name))
         this.groups
           .get(record.name)
           ?.log.warn(
-            'some members do not host a group, and count as failed in it: start all members with the same --listen-…-urls flags',
+            'some members do not host a group, and count as failed in it. Unless they are starting, give all members the same --listen-…-urls flags',
             { members: missing.map(({ id, name }) => name || id) },
           );
     }

@@ -42,7 +42,8 @@ export function outcomeOf(
   { major, reign, phase, progress }: UpgradeView,
 ): 'upgraded' | UpgradeProgress['ending'] {
   if (major > attempt.fromMajor) return 'upgraded';
-  if (reign > attempt.reign) return progress?.ending ?? { failure: 'The primary has changed or restarted' };
+  if (reign > attempt.reign)
+    return progress?.ending ?? { failure: 'The primary has changed or restarted. Run the command again' };
   return phase === 'upgrading' ? undefined : progress?.ending;
 }
 
@@ -71,9 +72,7 @@ async function untilDecided(members: AnyMember, attempt: UpgradeProgress): Promi
     process.off('SIGINT', cancel);
     if (outcome === 'upgraded') return view.major;
     if (outcome.failure === undefined) return undefined;
-    throw new Error(
-      `the database stays at PostgreSQL ${fromMajor} with all its data. Run the command again when this is mended:\n${outcome.failure}`,
-    );
+    throw new Error(`the database stays at PostgreSQL ${fromMajor} with all its data.\n${outcome.failure}`);
   }
 }
 

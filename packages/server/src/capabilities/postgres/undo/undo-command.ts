@@ -64,7 +64,7 @@ export const undoPostgres = clientCommand({
           systemUser: flags['postgres-user'] || undefined,
         },
         interrupted: terminal.interrupted,
-        progress: (doing) => terminal.progress(`${doing} …`),
+        progress: (doing) => terminal.error(`${doing}.\n`),
       });
       return EXIT_OK;
     } catch (error) {
@@ -107,7 +107,9 @@ async function findWay(context: Context): Promise<Pick<PastOrder, 'way' | 'timeM
     `${timeText(timeMs)} cannot be reached.${reach.length === 0 ? '' : ' These times can:'}`,
     ...reach,
     archives.length === 0 && !other && 'No member offers its archive of PostgreSQL. See `synod health`.',
-    address === '' && `To read backups too, add --from ${shellWord(target || 'TARGET')}`,
+    address === ''
+      ? `To read backups too, add --from ${shellWord(target || 'TARGET')}`
+      : 'A backup that is still running may add more.',
   ];
   throw new Error(lines.filter(Boolean).join('\n'));
 }

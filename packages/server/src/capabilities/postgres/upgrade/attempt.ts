@@ -87,9 +87,10 @@ export class UpgradeAttempt implements RunningUpgrade {
   private watch(): void {
     const { supervisor } = this.router;
     const { primary } = this.serving;
-    if (this.parts.stopped.aborted || supervisor.report().isStopping) this.abort('The primary was stopped');
+    if (this.parts.stopped.aborted || supervisor.report().isStopping)
+      this.abort('The primary was stopped. Run the command again');
     else if (this.stage === 'stopped' ? !primary.reign.isCurrent : supervisor.primary !== primary)
-      this.abort('The primary has changed or restarted');
+      this.abort('The primary has changed or restarted. Run the command again');
   }
 
   private async run(names: Readonly<Record<string, string>>): Promise<void> {
@@ -147,7 +148,9 @@ export class UpgradeAttempt implements RunningUpgrade {
   private async decide(server: ServerProcess): Promise<void> {
     const { state } = this.parts.archive;
     const { isRestored, initialPassword, capacities } = databaseOf(state);
-    this.say('Copying the upgraded database to the members.');
+    this.say(
+      'Copying the upgraded database to the members. It is compressed first, which takes the longest.',
+    );
     const { base, database } = await seedLog(server, this.serving.primary.reign, {
       isRestored,
       initialPassword,

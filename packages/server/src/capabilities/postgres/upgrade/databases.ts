@@ -54,7 +54,7 @@ export async function mendDatabases(
   const icuOf = ({ extras }: PostgresPrograms): string | undefined =>
     extras.find((name) => name.startsWith('ICU '));
   if (icuOf(programs) !== icuOf(bench.parts.directory.programs)) {
-    say(`Rebuilding the indexes that ICU sorts, because the new build has ${icuOf(programs)}.`);
+    say(`Rebuilding any indexes that ICU sorts, because the new build has ${icuOf(programs)}.`);
     await inEachDatabase(server, async (connection) => {
       for (const statement of (await connection.query(FOR_NEW_ICU)).flat()) await connection.query(statement);
       return [];

@@ -45,7 +45,12 @@ export async function createBackup(order: BackupOrder): Promise<BackupSummary> {
   if (!order.isScheduled) repository.requireNewestKey();
   for (let isAgain = false; !(await member.prepare({ isAgain })).isReady; isAgain = true) {
     interrupted.throwIfAborted();
-    order.progress({ doing: 'waiting for the member to prepare', share: 0, bytes: 0, writtenBytes: 0 });
+    order.progress({
+      doing: 'waiting while the member renews its base copy',
+      share: 0,
+      bytes: 0,
+      writtenBytes: 0,
+    });
   }
   const lock = await RepositoryLock.take(repository.target, 'create');
   try {

@@ -17,7 +17,13 @@ import {
   savedSpans,
 } from './backup-history.ts';
 import { type BackupJob, type BackupOutcome, BackupProcess, type CallsOfSchedule } from './backup-process.ts';
-import { FAILURE_PAUSE_FIRST_MS, FAILURE_PAUSE_LAST_MS, SCHEDULE_POLL_MS, TARGET_SLOW_MS } from './limits.ts';
+import {
+  FAILURE_PAUSE_FIRST_MS,
+  FAILURE_PAUSE_LAST_MS,
+  PROGRESS_LOG_MS,
+  SCHEDULE_POLL_MS,
+  TARGET_SLOW_MS,
+} from './limits.ts';
 
 export class BackupSchedule {
   /** Since the member started. */
@@ -112,7 +118,12 @@ export class BackupSchedule {
       history.running &&= { member, ...now };
     };
     this.process = new BackupProcess(job, { act, progress }, host.log);
+    const logging = setInterval(
+      () => host.log.info('a backup is running', { ...history.running }),
+      PROGRESS_LOG_MS,
+    ).unref();
     return this.process.outcome.finally(() => {
+      clearInterval(logging);
       this.process = undefined;
     });
   }

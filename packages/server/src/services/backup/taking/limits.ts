@@ -21,6 +21,8 @@ export const HISTORY_EXCHANGE_MS = 60_000;
 export const HISTORY_TEXT_LENGTH_MAX = 2_000;
 
 export const SCHEDULE_POLL_MS = 1_000;
+/** A scheduled backup logs its progress this often. */
+export const PROGRESS_LOG_MS = 60_000;
 /** The pause after a scheduled backup has failed doubles from the first to the last value. */
 export const FAILURE_PAUSE_FIRST_MS = 10_000;
 export const FAILURE_PAUSE_LAST_MS = 3_600_000;
