@@ -60,7 +60,7 @@ export const MEMBER_SESSION = {
 
 /**
  * Such a session counts against `max_wal_senders`, so clients that fill `max_connections` cannot keep it out. Its queries
- * take no values.
+ * take no values. If clients have filled `max_wal_senders` instead, `withConnection` opens an ordinary session.
  */
 export const BEYOND_MAX_CONNECTIONS = { replication: 'database' };
 
@@ -168,9 +168,14 @@ export class ServerProcess {
 
   async withConnection<Result>(
     work: (connection: SqlConnection) => Promise<Result>,
-    parameters?: ServerParameters,
+    parameters: ServerParameters = {},
   ): Promise<Result> {
-    const connection = await this.connect(parameters);
+    const { replication, ...ordinary } = parameters;
+    const connection = await this.connect(parameters).catch((error) => {
+      const isFull = error instanceof SqlFailure && error.code === SQL_STATE.tooManyConnections;
+      if (!isFull || replication !== BEYOND_MAX_CONNECTIONS.replication) throw error;
+      return this.connect(ordinary);
+    });
     return work(connection).finally(() => connection.close());
   }
 

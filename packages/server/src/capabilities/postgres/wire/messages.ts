@@ -49,6 +49,7 @@ export const COPY = { data: 'd', done: 'c' } as const;
 export const AUTHENTICATION = { ok: 0, sasl: 10, saslContinue: 11, saslFinal: 12 } as const;
 
 export const SQL_STATE = {
+  tooManyConnections: '53300',
   success: '00000',
   outcomeUnknown: '08007',
   protocolViolation: '08P01',
