@@ -1,28 +1,18 @@
 /** One statement that writes WAL much faster than the log accepts it. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import {
-  connect,
-  eventually,
-  isAlive,
-  PostgresCluster,
-  SUITE_TIMEOUT_MS,
-  skipLong,
-  valueAt,
-} from './cluster.ts';
+import type { SqlConnection } from '../../../server/src/capabilities/postgres/wire/sql-connection.ts';
+import { connect, eventually, PostgresCluster, SUITE_TIMEOUT_MS, skipLong, valueAt } from './cluster.ts';
+import { flood, pausedFlood } from './faults.ts';
 
-/** Writes 300 MB. Returns how many of them the log has lacked at most. `limit i` makes each row read the slot anew. */
-const flood = (hasTransactionId: boolean): string => `select max(
-    pg_logical_emit_message(${hasTransactionId}, '', repeat('x', 50000) || md5(repeat('y', 50000) || i))
-    - (select (pg_get_replication_slots()).restart_lsn limit i)
-  ) / 1e6 from generate_series(1, 6000) i`;
+const NO_PACER =
+  "select 1 from pg_stat_activity where query like 'select pid, backend_xid%' having count(*) = 0";
 
-test('a long statement stays close to the log, and no process stays paused', {
+test('a long statement stays close to the log', {
   skip: skipLong,
   timeout: SUITE_TIMEOUT_MS,
 }, async (context) => {
-  const cluster = await PostgresCluster.prepare();
+  const cluster = await PostgresCluster.prepare({ isCuttable: true });
   context.after(() => cluster.destroy());
   const primary = await cluster.start();
   for (const hasTransactionId of [true, false]) {
@@ -31,12 +21,25 @@ test('a long statement stays close to the log, and no process stays paused', {
     assert.ok(aheadMegabytes > 0 && aheadMegabytes < 100, `it was ${aheadMegabytes} MB ahead`);
   }
 
-  const session = await connect(primary.url);
-  const id = Number(await session.value('select pg_backend_pid()'));
-  const isPaused = () => isAlive(id) && /^State:\s+T/m.test(readFileSync(`/proc/${id}/status`, 'utf8'));
-  const flooding = assert.rejects(session.query(flood(true)));
-  await eventually('the statement is paused', isPaused);
-  for (const parent of [primary.processId!, primary.postmasterId]) process.kill(parent, 'SIGKILL');
-  await flooding;
-  await eventually('its process runs again', () => !isPaused());
+  await context.test(
+    'PG10 a paused holder of a lock ends, also when clients have filled max_wal_senders',
+    async () => {
+      const senders: SqlConnection[] = [];
+      context.after(() => {
+        for (const sender of senders) sender.close();
+      });
+      await eventually('the pacer has left', () => valueAt(primary.url, NO_PACER));
+      await assert.rejects(async () => {
+        for (;;) senders.push(await connect(primary.url, { replication: 'database' }));
+      }, /max_wal_senders/);
+      const holder = await connect(primary.url);
+      await holder.query('select pg_advisory_lock(1)');
+      const { errorCode } = await pausedFlood(holder);
+      cluster.network.cut(primary.id);
+      assert.equal(await errorCode, '08007');
+      await eventually('the log says why', () =>
+        primary.log().includes('ended 1 sessions with advisory locks'),
+      );
+    },
+  );
 });

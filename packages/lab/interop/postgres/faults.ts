@@ -1,10 +1,17 @@
 /** Faults for a cluster that serves PostgreSQL. Each is over when it resolves, except that killed members are still down. */
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { connect as connectSocket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { OPENING } from '../../../server/src/capabilities/postgres/wire/messages.ts';
 import { SqlConnection } from '../../../server/src/capabilities/postgres/wire/sql-connection.ts';
-import { eventually, isAlive, type PostgresCluster, type PostgresMember, valueAt } from './cluster.ts';
+import {
+  connect,
+  eventually,
+  isAlive,
+  type PostgresCluster,
+  type PostgresMember,
+  valueAt,
+} from './cluster.ts';
 
 type Fault = (cluster: PostgresCluster, primary: PostgresMember) => Promise<unknown>;
 
@@ -68,8 +75,35 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     await primary.kill();
     await writing;
   },
+  'the leader is killed while it has paused a bulk load': async (_, primary) => {
+    const { isPaused } = await pausedFlood(await connect(primary.url));
+    for (const id of [primary.processId, primary.postmasterId]) process.kill(id, 'SIGKILL');
+    await primary.kill();
+    await eventually('the load runs again', () => !isPaused());
+  },
   'all members are killed at once': (cluster) => cluster.base.killAll(),
 };
+
+/** Writes 300 MB. Returns how many of them the log has lacked at most. `limit i` makes each row read the slot anew. */
+export const flood = (hasTransactionId: boolean): string => `select max(
+    pg_logical_emit_message(${hasTransactionId}, '', repeat('x', 50000) || md5(repeat('y', 50000) || i))
+    - (select (pg_get_replication_slots()).restart_lsn limit i)
+  ) / 1e6 from generate_series(1, 6000) i`;
+
+/** Resolves when the member has paused the statement. */
+export async function pausedFlood(session: SqlConnection) {
+  const id = Number(await session.value('select pg_backend_pid()'));
+  const isPaused = () => isAlive(id) && /^State:\s+T/m.test(readFileSync(`/proc/${id}/status`, 'utf8'));
+  const errorCode = session
+    .query(flood(true))
+    .then(
+      () => undefined,
+      ({ code }) => code,
+    )
+    .finally(() => session.close());
+  await eventually('the load is paused', isPaused);
+  return { isPaused, errorCode };
+}
 
 /** As the system does when memory runs out. Resolves when PostgreSQL has started again. */
 export async function killBackend(member: PostgresMember): Promise<void> {

@@ -4,7 +4,6 @@
  */
 import type { Writable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Log } from '../../../base/log/log.ts';
 import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
 import type { SystemAccount } from '../server/programs.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
@@ -26,15 +25,22 @@ done; kill -CONT $paused`;
 export class WalPacer {
   private readonly server: ServerProcess;
   private readonly reign: Reign;
-  private readonly log: Log;
+  private readonly isInDoubt: () => boolean;
+  private failure: string | undefined;
   private flushedLsn = 0;
   private isPacing = false;
   private isClosed = false;
 
-  constructor(server: ServerProcess, reign: Reign, log: Log) {
+  /** @param isInDoubt whether another member may have taken over */
+  constructor(server: ServerProcess, reign: Reign, isInDoubt: () => boolean) {
     this.server = server;
     this.reign = reign;
-    this.log = log;
+    this.isInDoubt = isInDoubt;
+  }
+
+  /** Why a backlog grows unchecked, if it does. */
+  get problem(): string | undefined {
+    return this.isBehind(PACING.writersBytes) ? this.failure : undefined;
   }
 
   readonly sawFlushed = (lsn: number): void => {
@@ -44,7 +50,7 @@ export class WalPacer {
     void this.server
       .withConnection((connection) => this.pace(connection), BEYOND_MAX_CONNECTIONS)
       .catch(({ message }: Error) => {
-        this.log.debug(`cannot pace PostgreSQL's writers: ${message}`);
+        this.failure = `a bulk load delays all answers, and cannot be slowed: ${message}`;
         return delay(WATCH_MS);
       })
       .then(() => {
@@ -70,7 +76,8 @@ export class WalPacer {
     const timer = setInterval(() => {
       if (this.isBehind(PACING.writersBytes)) {
         behindAtMs = performance.now();
-        if (behindAtMs - paused.sinceMs > PACING.pauseMsMax) paused.giveSlice(culprits);
+        // PG10: a holder of an advisory lock must run in order to end.
+        if (this.isInDoubt() || behindAtMs - paused.sinceMs > PACING.pauseMsMax) paused.giveSlice(culprits);
       } else paused.giveSlice(performance.now() - behindAtMs < PACING.slicingMs ? culprits : []);
     }, 2 * PACING.sliceMs);
     try {
@@ -80,6 +87,7 @@ export class WalPacer {
           isWriter === 't' || paused.ids.includes(id) || this.isBehind(PACING.allBytes) ? id : [],
         );
         paused.add(culprits);
+        this.failure = undefined;
       }
     } finally {
       clearInterval(timer);
@@ -93,6 +101,8 @@ class PausedProcesses {
   /** When they last ran. */
   sinceMs = 0;
   private readonly shell: Writable | undefined;
+  /** A killed shell may not have read the orders that resume some of them. */
+  private readonly everPaused = new Set<string>();
 
   constructor(account: SystemAccount | undefined, failed: () => void) {
     const child = spawnWithoutFiles('/bin/sh', ['-c', PAUSER, 'synod-pacer'], {
@@ -104,6 +114,10 @@ class PausedProcesses {
       gid: account?.gid,
     });
     this.shell = child.on('error', failed).stdin?.on('error', failed);
+    child.on('exit', (_code, signal) => {
+      if (signal !== null) for (const id of this.everPaused) resume(id);
+      failed();
+    });
   }
 
   add(ids: readonly string[]): void {
@@ -126,6 +140,15 @@ class PausedProcesses {
 
   private send(order: 'pause' | 'slice', ids: readonly string[]): void {
     this.ids = ids;
+    for (const id of ids) this.everPaused.add(id);
     this.shell?.write(`${order} ${ids.join(' ')}\n`);
+  }
+}
+
+function resume(id: string): void {
+  try {
+    process.kill(Number(id), 'SIGCONT');
+  } catch {
+    // The process has ended.
   }
 }

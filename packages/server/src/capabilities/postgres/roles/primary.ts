@@ -39,6 +39,7 @@ import { WriteBrake } from './write-brake.ts';
 export class Primary {
   readonly reign: Reign;
   readonly quorum: QuorumWatch;
+  readonly pacer: WalPacer;
   private readonly logins = new LoginWatch();
   private readonly parts: RoleParts;
   private readonly server: ServerProcess;
@@ -58,7 +59,6 @@ export class Primary {
   private syncAtMs = performance.now() + PRIMARY_SYNC_MS;
   private syncFailure: Error | undefined;
   private readonly brake: WriteBrake;
-  private readonly pacer: WalPacer;
 
   constructor(
     parts: RoleParts,
@@ -87,7 +87,7 @@ export class Primary {
     void applySlotLimit(parts.settings.parameters, { server, reign, probe });
     const broke = ({ message }: Error): void =>
       parts.log.warn(`reads PostgreSQL's WAL again after an error: ${message}`);
-    this.pacer = new WalPacer(server, reign, parts.log);
+    this.pacer = new WalPacer(server, reign, () => this.quorum.isInDoubt);
     this.tap = runTap({
       server,
       reign,

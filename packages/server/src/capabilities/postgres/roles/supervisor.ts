@@ -114,7 +114,13 @@ export class Supervisor {
     const stall = reigns(role) ? this.stall.problem : undefined;
     const lsn = this.primary?.reign.acceptedLsn ?? this.standby?.feed.replayedLsn ?? 0;
     const loginProblem = this.successor === undefined && !isStopping ? this.primary?.loginProblem : undefined;
-    const problem = stall ?? this.fetcher.progress ?? this.problem ?? loginProblem ?? disk.ownShortage;
+    const problem =
+      stall ??
+      this.fetcher.progress ??
+      this.problem ??
+      loginProblem ??
+      disk.ownShortage ??
+      this.primary?.pacer.problem;
     const { version, features, extras } = parts.directory.programs;
     const isClose = parts.archive.state.endLsn - lsn < TAKEOVER_LAG_BYTES_MAX;
     const isWilling = !isStopping && !parts.isDrained();
