@@ -17,7 +17,7 @@ export interface HostDisk {
    * Why this many more bytes do not fit above the floor at some running member that stores this group. Uses the last
    * measurements, so it costs nearly nothing.
    */
-  shortage(group: string, bytes?: number): string | undefined;
+  shortage(group: string | undefined, bytes?: number): string | undefined;
   /** Of this member's fullest disk with files of this group, as last measured. Undefined: group 0. */
   figures(group: string | undefined): DiskFigures;
   /** Counts bytes that are on their way to the disk as used, until the returned function is called. */

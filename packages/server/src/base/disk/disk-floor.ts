@@ -118,7 +118,7 @@ export class DiskFloor implements HostDisk {
     return undefined;
   }
 
-  shortage(group: string, bytes = 0): string | undefined {
+  shortage(group: string | undefined, bytes = 0): string | undefined {
     return bytes > this.roomBytes ? this.refusal(group, bytes, (floor) => floor) : undefined;
   }
 

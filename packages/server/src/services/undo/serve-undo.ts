@@ -14,6 +14,8 @@ const HISTORY_BYTES_MAX = 64 * 2 ** 20;
 /** The tree's history takes at most this share of the quota, and none of a store that is this full. */
 const HISTORY_SHARE = 1 / 8;
 const CROWDED_SHARE = 0.8;
+/** While a disk is full, the history takes at most this share of the floor. Otherwise deleting znodes would not free the disk. */
+const FLOOR_SHARE = 1 / 16;
 
 const READ = { quorumRound: 'always', needs: { path: 'text' }, audit: 'none', waitMs: 20_000 } as const;
 const WRITE = { ...READ, audit: ['namespace', 'path'] } as const;
@@ -51,12 +53,13 @@ export function serveUndo(host: BasicHost, stopped: AbortSignal): void {
   stopped.addEventListener('abort', () => clearTimeout(timer));
 }
 
-export function historyBytesMaxOf({ service }: BasicHost): number {
+export function historyBytesMaxOf({ service, disk }: BasicHost): number {
   const { storeBytesUsed, storeBytesMax } = service.status();
   const quota = storeBytesMax || Number.POSITIVE_INFINITY;
-  return storeBytesUsed >= CROWDED_SHARE * quota
-    ? 0
-    : Math.min(HISTORY_BYTES_MAX, Math.floor(HISTORY_SHARE * quota));
+  if (storeBytesUsed >= CROWDED_SHARE * quota) return 0;
+  const limits = [HISTORY_BYTES_MAX, HISTORY_SHARE * quota];
+  if (disk.shortage(undefined) !== undefined) limits.push(FLOOR_SHARE * disk.figures(undefined).floorBytes);
+  return Math.floor(Math.min(...limits));
 }
 
 /** Only the leader marks, so every write before a mark in the log has arrived before the mark's time. */
