@@ -49,7 +49,6 @@ export const COPY = { data: 'd', done: 'c' } as const;
 export const AUTHENTICATION = { ok: 0, sasl: 10, saslContinue: 11, saslFinal: 12 } as const;
 
 export const SQL_STATE = {
-  tooManyConnections: '53300',
   success: '00000',
   outcomeUnknown: '08007',
   protocolViolation: '08P01',
@@ -58,6 +57,7 @@ export const SQL_STATE = {
   notAuthorized: '28000',
   noPrivilege: '42501',
   diskFull: '53100',
+  tooManyConnections: '53300',
   wrongState: '55000',
   cancelled: '57014',
   shutdown: '57P01',

@@ -123,16 +123,17 @@ export class BackupHistory implements KnownBackups {
   }
 
   async add(event: BackupEvent): Promise<void> {
+    const { id, target, problem, bytes, writtenBytes } = event;
+    const hasFailed = problem !== undefined && event.isScheduled;
+    if (hasFailed) this.host.log.error(`the scheduled backup failed: ${problem}`, { target });
     // Events are ordered by their start. But a new event follows those dated in the future, and scheduled backups follow each other.
     const before = this.events.filter(
       (one) => orderOf(one) > this.host.time.nowMs() || (one.isScheduled && event.isScheduled),
     );
     const order = Math.max(event.atMs, ...before.map((earlier) => orderOf(earlier) + 1));
     await this.merge([{ ...event, order }]);
-    const { id, target, problem, bytes, writtenBytes } = event;
-    if (problem !== undefined && event.isScheduled)
-      this.host.log.error(`the scheduled backup failed: ${problem}`, { target });
-    else this.host.log.info('a backup is complete', { id, target, bytes, 'written-bytes': writtenBytes });
+    if (!hasFailed)
+      this.host.log.info('a backup is complete', { id, target, bytes, 'written-bytes': writtenBytes });
     await this.exchange();
   }
 
