@@ -3,9 +3,28 @@ import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isMainThread, type MessagePort, parentPort, Worker, workerData } from 'node:worker_threads';
 import { connect } from '@synod/sdk';
+import type { RecordFigure } from './comparison/compare.ts';
 
 /** Puts begin at this interval, whether or not the answers keep up. */
 const INTERVAL_MS = 5;
+const SETTLE_MS = 1_000;
+const CALM_MS = 3_000;
+
+export async function recordPutsBeside(
+  record: RecordFigure,
+  what: string,
+  endpoint: string,
+  work: () => Promise<unknown>,
+): Promise<void> {
+  await using probe = await PutProbe.start(endpoint);
+  await probe.p99During(delay(SETTLE_MS));
+  const calmMs = await probe.p99During(delay(CALM_MS));
+  const startedMs = performance.now();
+  const busyMs = await probe.p99During(work());
+  record({ title: `${what} beside puts`, unit: 'ms' }, performance.now() - startedMs);
+  record({ title: `p99 of a put beside ${what}`, unit: 'ms' }, busyMs);
+  record({ title: `p99 of a put beside ${what}, to that in calm`, unit: '×' }, busyMs / calmMs);
+}
 
 export class PutProbe {
   private readonly thread: Worker;
@@ -29,13 +48,18 @@ export class PutProbe {
     return timesMs;
   }
 
+  async p99During(work: Promise<unknown>): Promise<number> {
+    const timesMs = (await this.during(work)).sort((one, other) => one - other);
+    return timesMs[Math.floor(0.99 * timesMs.length)]!;
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.thread.terminate();
   }
 }
 
 async function probe(port: MessagePort, endpoints: string): Promise<void> {
-  const synod = await connect(endpoints);
+  const synod = await connect({ endpoints: endpoints.split(','), timeoutMs: 60_000 });
   let isWanted = false;
   port.on('message', async (word) => {
     isWanted = word === 'begin';

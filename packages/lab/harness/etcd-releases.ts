@@ -12,6 +12,7 @@ const SOURCES = {
   etcd: 'go.etcd.io/etcd/server/v3',
   etcdctl: 'go.etcd.io/etcd/etcdctl/v3',
   benchmark: 'go.etcd.io/etcd/v3/tools/benchmark',
+  'kubernetes-mix': './kubernetes-mix',
 };
 
 const moduleOf = (release: EtcdRelease): string => join(import.meta.dirname, 'etcd', release);

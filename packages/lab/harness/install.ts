@@ -33,7 +33,9 @@ export function installDebianPackages(
 
 /** Builds the package `source` of the Go module in this folder, unless the program is newer than the module. */
 export function buildGoProgram(program: string, { module, source = '.' }: GoPackage): void {
-  const changedMs = Math.max(...globSync(join(module, '*.{go,mod}')).map((file) => statSync(file).mtimeMs));
+  const changedMs = Math.max(
+    ...globSync(join(module, '**/*.{go,mod}')).map((file) => statSync(file).mtimeMs),
+  );
   if (existsSync(program) && statSync(program).mtimeMs > changedMs) return;
   process.stderr.write(`Building ${basename(program)} with Go (once) …
 `);

@@ -217,7 +217,7 @@ export class MemberProcess {
     }
   }
 
-  private flags(): string[] {
+  flags(): string[] {
     const { options } = this;
     const ownUrl = `http://${this.ownEndpoint}`;
     return [

@@ -32,6 +32,8 @@ export interface ComparisonOptions {
   readonly paxos: Target;
   /** Another build of Synod, which takes the place of every peer. */
   readonly against?: Target | undefined;
+  /** Another build of Synod, which is a fourth side. */
+  readonly before?: Target | undefined;
 }
 
 export class Comparison {
@@ -45,10 +47,10 @@ export class Comparison {
 
   /** The servers run until `end`. */
   async start<Server extends Destroyable>(rivals: Rivals<Server>): Promise<ComparedServers<Server>> {
-    const { raft, paxos, against, rounds } = this.options;
+    const { raft, paxos, against, before, rounds } = this.options;
     const peerName = against === undefined ? rivals.peerName : 'the other build';
     const sides: [Server, RecordFigure][] = [];
-    for (const [side, target] of Object.entries({ peer: against, raft, paxos })) {
+    for (const [side, target] of Object.entries({ peer: against, raft, paxos, ...(before && { before }) })) {
       const server = await (target === undefined ? rivals.peer() : rivals.synod(target));
       this.running.push(server);
       sides.push([server, (kind, value) => this.figures.add(side as Side, { ...kind, peerName }, value)]);

@@ -1,7 +1,7 @@
 /** Collects measurements, and presents their medians as tables and as a picture. */
 import { GOALS } from './goals.ts';
 
-export type Side = 'raft' | 'paxos' | 'peer';
+export type Side = 'raft' | 'paxos' | 'peer' | 'before';
 
 export interface FigureKind {
   readonly title: string;
@@ -13,7 +13,7 @@ interface FigureOfPeer extends FigureKind {
   readonly peerName: string;
 }
 
-/** `peer` is NaN in a row that only Synod has. */
+/** A side that was not measured is NaN. */
 export interface ComparedFigure extends FigureOfPeer, Record<Side, number> {
   readonly goal: number | undefined;
 }
@@ -22,8 +22,9 @@ export class Figures {
   private readonly byTitle = new Map<string, { kind: FigureOfPeer; values: Record<Side, number[]> }>();
 
   add(side: Side, kind: FigureOfPeer, value: number): void {
-    const figure = this.byTitle.get(kind.title) ?? { kind, values: { raft: [], paxos: [], peer: [] } };
-    this.byTitle.set(kind.title, figure);
+    const key = `${kind.peerName} ${kind.title}`;
+    const figure = this.byTitle.get(key) ?? { kind, values: { raft: [], paxos: [], peer: [], before: [] } };
+    this.byTitle.set(key, figure);
     figure.values[side].push(value);
   }
 
@@ -33,6 +34,7 @@ export class Figures {
       raft: median(values.raft),
       paxos: median(values.paxos),
       peer: median(values.peer),
+      before: median(values.before),
       goal: GOALS[kind.peerName]?.[kind.title],
     }));
   }
@@ -50,21 +52,25 @@ function gainOf({ unit }: FigureKind, ratio: number): number {
 
 /** One table for each peer. A goal is short if either protocol misses it. */
 export function markdownTables(figures: readonly ComparedFigure[]): string {
+  const [title, rule] = figures.some(({ before }) => before > 0)
+    ? [' Raft, to the other build |', '--:|']
+    : ['', ''];
   return Array.from(
     Map.groupBy(figures, ({ peerName }) => peerName),
     ([name, own]) =>
-      `| | unit | Raft | Multi-Paxos | ${name} | ratio of Raft | of Multi-Paxos | goal |\n|---|---|--:|--:|--:|--:|--:|---|\n${own.map(rowOf).join('')}`,
+      `| | unit | Raft | Multi-Paxos | ${name} | ratio of Raft | of Multi-Paxos | goal |${title}\n|---|---|--:|--:|--:|--:|--:|---|${rule}\n${own.map(rowOf).join('')}`,
   ).join('\n');
 }
 
 function rowOf(figure: ComparedFigure): string {
-  const { title, unit, raft, paxos, peer, goal } = figure;
+  const { title, unit, raft, paxos, peer, before, goal } = figure;
   const rounded = (value: number): string => value.toLocaleString('en-US', { maximumSignificantDigits: 3 });
   const hasPeer = !Number.isNaN(peer);
   const reached = [raft, paxos].map((value) => (hasPeer ? value / peer : value).toFixed(2));
   const isShort = reached.some((value) => goal !== undefined && gainOf(figure, Number(value) / goal) < 1);
   const compared = hasPeer ? [rounded(peer), ...reached] : ['', '', ''];
-  return `| ${[title, unit, rounded(raft), rounded(paxos), ...compared, isShort ? `${goal}, short` : goal].join(' | ')} |\n`;
+  const change = before > 0 ? [(raft / before).toFixed(2)] : [];
+  return `| ${[title, unit, rounded(raft), rounded(paxos), ...compared, isShort ? `${goal}, short` : goal, ...change].join(' | ')} |\n`;
 }
 
 /** In pixels. */
@@ -87,7 +93,6 @@ export function barPicture(figures: readonly ComparedFigure[]): string {
       `<text x="12" y="${y + 13}">${figure.title} (${figure.peerName})</text>`,
       bar('raft', y),
       bar('paxos', y + 9),
-      `<path d="M${xOf(figure.goal!)} ${y - 2}v22" stroke="#000" stroke-width="2"/>`,
     ];
   });
   const scale = [-2, -1, 0, 1, 2].map((doublings) => {
@@ -98,7 +103,7 @@ export function barPicture(figures: readonly ComparedFigure[]): string {
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" font-family="sans-serif" font-size="13">`,
     '<title>Synod beside the programs that it replaces</title>',
     `<rect width="${width}" height="${height}" fill="#fff"/>`,
-    `<text x="12" y="24"><tspan fill="${COLOURS.raft}">■</tspan> Raft <tspan fill="${COLOURS.paxos}">■</tspan> Multi-Paxos ┃ goal</text>`,
+    `<text x="12" y="24"><tspan fill="${COLOURS.raft}">■</tspan> Raft <tspan fill="${COLOURS.paxos}">■</tspan> Multi-Paxos</text>`,
     `<text x="${equalAt - 8}" y="24" text-anchor="end" font-weight="bold">the peer is better</text>`,
     `<text x="${equalAt + 8}" y="24" font-weight="bold">Synod is better</text>`,
     ...scale,

@@ -1,25 +1,26 @@
-/** Uploads and downloads of three sizes beside MinIO, and what they cost a client of the keys. */
+/** Uploads and downloads of three sizes beside MinIO and Garage, and what they cost a client of the keys. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { pipeline } from 'node:stream/promises';
-import { setTimeout as delay } from 'node:timers/promises';
 import { answerOf, type DoorClient } from '../../../server/test/capabilities/files/door-client.ts';
 import { mainThreadSeconds } from '../../harness/server-usage.ts';
 import type { Target } from '../../harness/target.ts';
 import { startDoorCluster } from '../../interop/files/served-cluster.ts';
 import type { Comparison, RecordFigure } from '../comparison/compare.ts';
-import { measureRate, recordRate } from '../comparison/rate.ts';
-import { PutProbe } from '../put-probe.ts';
+import { measureRate, recordRate, recordTransfer } from '../comparison/rate.ts';
+import { recordPutsBeside } from '../put-probe.ts';
+import { startGarage } from './garage.ts';
 import { type ObjectServer, startMinio } from './minio.ts';
 
 const MIB = 1024 * 1024;
 const LARGE_MIB = 1024;
 const CLIENTS = 16;
 const LOAD_MS = 3_000;
-const BLOCK = randomBytes(MIB);
+const RANDOM = randomBytes(2 * MIB);
 
 let uploads = 0;
+let blockCount = 0;
 
 export async function files(comparison: Comparison): Promise<void> {
   const servers = await comparison.start({ peerName: 'MinIO', peer: startMinio, synod });
@@ -39,6 +40,15 @@ export async function files(comparison: Comparison): Promise<void> {
   await servers.once(largeObject);
 }
 
+export async function threeCopies(comparison: Comparison): Promise<void> {
+  const servers = await comparison.start({ peerName: 'Garage', peer: startGarage, synod });
+  await servers.once(({ client }) => client.ok('PUT /bench').then(() => upload(client, MIB)));
+  await servers.inRounds(async ({ client, processIds }, record) =>
+    recordRate(record, 'uploads of 1 MiB', await measureRate(processIds, () => upload(client, MIB))),
+  );
+  await servers.once(largeObject);
+}
+
 async function synod(target: Target): Promise<ObjectServer> {
   const { s3, cluster, destroy } = await startDoorCluster(3, { target });
   const processIds = cluster.members.map(({ processId }) => processId);
@@ -49,15 +59,14 @@ async function largeObject({ client, processIds }: ObjectServer, record: RecordF
   const transfers = {
     async upload() {
       const sent = client.open('PUT /bench/large', { 'content-length': String(LARGE_MIB * MIB) });
-      const [answer] = await Promise.all([answerOf(sent), pipeline(Array(LARGE_MIB).fill(BLOCK), sent)]);
+      const [answer] = await Promise.all([answerOf(sent), pipeline(blocks(LARGE_MIB), sent)]);
       assert.equal(answer.outcome, '200');
     },
     download: () => download(client, '/bench/large', LARGE_MIB * MIB),
   };
   for (const [name, transfer] of Object.entries(transfers)) {
     const rate = await measureRate(processIds, () => transfer().then(() => LARGE_MIB));
-    record({ title: `${name} of 1 GiB`, unit: 'MiB/s' }, rate.perSecond);
-    record({ title: `${name} of 1 GiB: CPU for a MiB`, unit: 'µs' }, rate.cpuMicroseconds);
+    recordTransfer(record, `${name} of 1 GiB`, rate);
   }
 }
 
@@ -68,21 +77,21 @@ async function keysBesideUploads(server: ObjectServer, record: RecordFigure): Pr
   const count = await upload(client, MIB);
   const busiest = Math.max(...processIds.map((id, at) => mainThreadSeconds(id) - before[at]!));
   record({ title: 'uploads of 1 MiB: CPU of the busiest main thread', unit: 'ms' }, (1000 * busiest) / count);
-  await using probe = await PutProbe.start(keysEndpoint);
-  const p99During = async (work: Promise<unknown>): Promise<number> => {
-    const timesMs = (await probe.during(work)).sort((one, other) => one - other);
-    return timesMs[Math.floor(0.99 * timesMs.length)]!;
-  };
-  // The last copies of the uploads are still being written.
-  await probe.during(delay(LOAD_MS / 3));
-  const calmMs = await p99During(delay(LOAD_MS));
-  const busyMs = await p99During(upload(client, MIB));
-  record({ title: 'p99 of a put beside full uploads', unit: 'ms' }, busyMs);
-  record({ title: 'p99 of a put beside full uploads, to that in calm', unit: '×' }, busyMs / calmMs);
+  await recordPutsBeside(record, 'full uploads', keysEndpoint, () => upload(client, MIB));
 }
 
 function upload(client: DoorClient, size: number): Promise<number> {
-  return repeat(() => client.ok(`PUT /bench/${uploads++}`, {}, BLOCK.subarray(0, size)));
+  return repeat(() => client.ok(`PUT /bench/${uploads++}`, {}, newBytes(size)));
+}
+
+/** Garage stores equal blocks only once. */
+function newBytes(size: number): Buffer {
+  const start = blockCount++ % MIB;
+  return RANDOM.subarray(start, start + size);
+}
+
+function* blocks(count: number): Generator<Buffer> {
+  for (let at = 0; at < count; at++) yield newBytes(MIB);
 }
 
 /** Each client sends its next request when it has the answer. Returns the number of requests. */

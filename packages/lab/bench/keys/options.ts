@@ -54,6 +54,7 @@ interface RawOptions {
   readonly withEtcdTools?: true | readonly string[];
   readonly all?: true | readonly string[];
   readonly against?: string;
+  readonly before?: string;
   readonly picture: string;
   readonly valueBytes: number;
   readonly directory: string;
@@ -106,6 +107,7 @@ function benchCommand(): Command {
         .conflicts(OF_OWN_GENERATOR),
     )
     .option('--against <path>', 'the dist/synod.js of another build, which replaces the peers of --all')
+    .option('--before <path>', 'the dist/synod.js of another build, which runs beside the peers of --all')
     .option('--picture <path>', 'where --all writes its picture', 'benchmarks.svg')
     .addOption(
       new Option('--networks [rows...]', 'measure availability on bad networks and disks, beside etcd 3.7')
@@ -209,7 +211,7 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
       : {
           targets: [],
           rounds: raw.rounds ?? 3,
-          comparison: { scenarios, picture: raw.picture, against: raw.against },
+          comparison: { scenarios, picture: raw.picture, against: raw.against, before: raw.before },
         }),
     operations: raw.ops,
     clientCounts: raw.clients,

@@ -5,55 +5,41 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { connect as connectTcp } from 'node:net';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { until } from '@synod/network/test/until.ts';
-import { connect } from '@synod/sdk';
 import { Cluster } from '../../harness/cluster.ts';
-import { fail, installWithNpm, isOnPath } from '../../harness/install.ts';
+import { installWithNpm } from '../../harness/install.ts';
 import { CACHE } from '../../harness/paths.ts';
-import { cpuSeconds } from '../../harness/server-usage.ts';
-import type { Rate } from '../comparison/rate.ts';
-import { alternate } from './load.ts';
+import type { Target } from '../../harness/target.ts';
+import type { Comparison } from '../comparison/compare.ts';
+import { measureRate, type Rate, recordRate } from '../comparison/rate.ts';
 
 const BULLMQ = { bullmq: '6.9.0', ioredis: '5' };
+const JOBS = 10_000;
 const AT_ONCE = 32;
 const DATA = { text: 'x'.repeat(245) };
 
-interface JobSystem extends AsyncDisposable {
+interface JobSystem {
+  destroy(): Promise<void>;
   readonly processIds: readonly number[];
   send(id: string | undefined): Promise<unknown>;
   /** @returns how to stop, which waits until the last job is acknowledged */
   work(handler: () => unknown): Promise<() => Promise<void>>;
 }
 
-export async function measureJobs(
-  three: Cluster,
-  size: Record<'count' | 'rounds', number>,
-): Promise<string[]> {
-  await using bull = await openBullMq();
-  const one = await Cluster.start({ memberCount: 1 });
-  try {
-    await using onThree = await openSynod(three);
-    await using onOne = await openSynod(one);
-    const systems = Object.entries({ 'Synod, 3 members': onThree, 'Synod, 1 member': onOne, BullMQ: bull });
-    const loads = systems.map(([name, system]) => [name, { round: (count: number) => round(system, count) }]);
-    return await alternate(Object.fromEntries(loads), { ...size, warmUps: 1 });
-  } finally {
-    await one.destroy();
-  }
+export async function jobs(comparison: Comparison): Promise<void> {
+  const systems = await comparison.start({ peerName: 'BullMQ', peer: openBullMq, synod: openSynod });
+  await systems.once((system) => round(system, JOBS));
+  await systems.inRounds(async (system, record) => {
+    for (const [title, rate] of Object.entries(await round(system, JOBS)))
+      recordRate(record, `jobs ${title}`, rate);
+  });
 }
 
 async function round(system: JobSystem, count: number): Promise<Record<string, Rate>> {
-  const timed = async (work: () => Promise<unknown>): Promise<Rate> => {
-    const processes = [process.pid, ...system.processIds];
-    const [startedMs, cpuBefore] = [performance.now(), cpuSeconds(processes)];
-    await work();
-    return {
-      perSecond: (1000 * count) / (performance.now() - startedMs),
-      cpuMicroseconds: (1e6 * (cpuSeconds(processes) - cpuBefore)) / count,
-    };
-  };
+  const timed = (work: () => Promise<unknown>): Promise<Rate> =>
+    measureRate([process.pid, ...system.processIds], () => work().then(() => count));
   const send = (idOf: () => string | undefined): Promise<unknown> => {
     let left = count;
     const loop = async (): Promise<void> => {
@@ -75,7 +61,12 @@ async function round(system: JobSystem, count: number): Promise<Record<string, R
   };
 }
 
-async function openSynod(cluster: Cluster): Promise<JobSystem> {
+/** One member, and the client library of the same build. */
+async function openSynod(target: Target): Promise<JobSystem> {
+  const cluster = await Cluster.start({ target, memberCount: 1 });
+  const { connect }: typeof import('@synod/sdk') = await import(
+    resolve(target.leadingArguments[0]!, '../index.js')
+  );
   const synod = await connect({
     endpoints: cluster.members.map(({ clientUrl }) => clientUrl),
     timeoutMs: 30_000,
@@ -88,12 +79,11 @@ async function openSynod(cluster: Cluster): Promise<JobSystem> {
       const worker = await queue.work(handler, { concurrency: AT_ONCE });
       return () => worker.stop();
     },
-    [Symbol.asyncDispose]: () => synod.close(),
+    destroy: () => synod.close().then(() => cluster.destroy()),
   };
 }
 
 async function openBullMq(): Promise<JobSystem> {
-  if (!isOnPath('redis-server')) fail('This part needs redis-server on the PATH.');
   const cache = join(CACHE, 'bullmq');
   installWithNpm(cache, BULLMQ);
   const { Queue, Worker } = createRequire(join(cache, 'package.json'))('bullmq');
@@ -125,7 +115,7 @@ async function openBullMq(): Promise<JobSystem> {
       const worker = new Worker('jobs', async () => handler(), { connection, concurrency: AT_ONCE });
       return () => worker.close();
     },
-    async [Symbol.asyncDispose]() {
+    async destroy() {
       await queue.close();
       redis.kill('SIGKILL');
       await once(redis, 'exit');

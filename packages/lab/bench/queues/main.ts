@@ -1,6 +1,6 @@
 /**
- * Measures queues on three members. Needs Linux, and for `jobs` redis-server.
- * `node packages/lab/bench/queues/main.ts [jobs] [backlog] [idle] [failover] [front] [--count 10000] [--rounds 5]`
+ * Measures queues on three members. Needs Linux.
+ * `node packages/lab/bench/queues/main.ts [backlog] [idle] [failover] [front] [--count 10000] [--rounds 5]`
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -8,7 +8,6 @@ import { cpuSeconds, ownBytes, residentBytes } from '../../harness/server-usage.
 import { QueueCluster } from '../../interop/queues/cluster.ts';
 import { killLeaderUnderLoad } from '../../interop/queues/leader-kill.ts';
 import { measureFront } from './front.ts';
-import { measureJobs } from './jobs.ts';
 import { alternate, QueueLoad } from './load.ts';
 
 const BACKLOG = 1_000_000;
@@ -20,7 +19,7 @@ const { values, positionals } = parseArgs({
   options: { count: { type: 'string', default: '10000' }, rounds: { type: 'string', default: '5' } },
 });
 const [count, rounds] = [Number(values.count), Number(values.rounds)];
-const PARTS = { jobs, backlog, idle, failover, front };
+const PARTS = { backlog, idle, failover, front };
 if (
   ![count, rounds].every((number) => Number.isInteger(number) && number > 0) ||
   !positionals.every((name) => Object.hasOwn(PARTS, name))
@@ -34,10 +33,6 @@ for (const [name, measure] of Object.entries(PARTS)) {
   if (positionals.length > 0 && !positionals.includes(name)) continue;
   await using members = await QueueCluster.start();
   for await (const line of measure(members)) process.stdout.write(`${line}\n`);
-}
-
-async function* jobs({ cluster }: QueueCluster): AsyncGenerator<string> {
-  yield* await measureJobs(cluster, { count, rounds });
 }
 
 async function* backlog(members: QueueCluster): AsyncGenerator<string> {

@@ -1,4 +1,4 @@
-/** The cluster of `npm start` in its first minute, beside a package that has run for a while. */
+/** The cluster of `npm start` beside etcd. Each runs alone, and is measured in its first minute. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync } from 'node:fs';
@@ -8,41 +8,55 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '@synod/network/test/until.ts';
 import { freeBasePort } from '../../../../server/test/cli/synod-process.ts';
 import { Cluster } from '../../../harness/cluster.ts';
-import { SYNOD_JS } from '../../../harness/paths.ts';
 import { removeData } from '../../../harness/remove-data.ts';
-import type { Target } from '../../../harness/target.ts';
+import { type Target, targetNamed } from '../../../harness/target.ts';
 import type { Comparison } from '../../comparison/compare.ts';
-import { generateLoad, installEtcdTools, type LoadedCluster } from './load-generator.ts';
-import { idleCpu, puts, rateAndCpu, SETTLE_MS } from './scenarios.ts';
+import { etcdctlAt, installEtcdTools, type LoadedCluster } from './load-generator.ts';
+import { idleCpu, memory, puts, rateAndCpu, reads } from './scenarios.ts';
 
-const LOAD = puts(100, 100_000);
 /** Node collects the garbage of a start within this time. */
 const START_MS = 12_000;
+const IDLE_SECONDS = 10;
 const PLACES = [0, 1, 2];
 
 export async function firstMinute(comparison: Comparison): Promise<void> {
   installEtcdTools();
-  const startWarm = async (target: Target): Promise<LoadedCluster> => {
-    const cluster = await Cluster.start({ target });
-    await Promise.all([generateLoad(cluster, LOAD), sleep(SETTLE_MS)]);
-    return cluster;
-  };
-  const { raft, against } = comparison.options;
-  const clusters = await comparison.start({
-    peerName: 'the warm package',
-    peer: () => startWarm(raft),
-    synod: (target) => (target === against ? startWarm(target) : startFromClone(target)),
+  const starters = await comparison.start({
+    peerName: 'etcd',
+    peer: async () => starterOf(() => Cluster.start({ target: targetNamed('etcd') })),
+    synod: async (target) => starterOf(() => npmStart(target)),
   });
-  await sleep(START_MS);
-  await clusters.together(idleCpu('npm start, idle: CPU'));
-  await clusters.once(rateAndCpu('npm start, puts', LOAD));
+  await starters.once(async ({ start, destroy }, record) => {
+    const cluster = await start();
+    await sleep(START_MS);
+    await idleCpu('npm start, idle: CPU', IDLE_SECONDS)(cluster, record);
+    await memory('of npm start, idle')(cluster, record);
+    await rateAndCpu('npm start, puts', puts(1000, 120_000))(cluster, record);
+    await memory('of npm start, after 120,000 puts')(cluster, record);
+    await etcdctlAt(cluster, 'put', 'read', 'v'.repeat(256));
+    await rateAndCpu('npm start, linearizable reads', reads(1000, 100_000))(cluster, record);
+    await destroy();
+  });
 }
 
-async function startFromClone({ leadingArguments }: Target): Promise<LoadedCluster> {
+function starterOf(start: () => Promise<LoadedCluster>) {
+  let cluster: LoadedCluster | undefined;
+  return {
+    async start() {
+      cluster = await start();
+      return cluster;
+    },
+    destroy: async () => cluster?.destroy(),
+  };
+}
+
+/** In the clone that the target was built in. */
+async function npmStart({ leadingArguments }: Target): Promise<LoadedCluster> {
+  const [program, , ...protocol] = leadingArguments;
   const directory = mkdtempSync(join(tmpdir(), 'synod-dev-'));
   const base = await freeBasePort(PLACES.length);
-  const flags = [`--base-port=${base}`, `--data-dir=${directory}`, ...leadingArguments.slice(2)];
-  const parent = spawn(process.execPath, [SYNOD_JS, 'dev', ...flags], { stdio: 'ignore' });
+  const flags = [`--base-port=${base}`, `--data-dir=${directory}`, ...protocol];
+  const parent = spawn('npm', ['start', '--', ...flags], { cwd: join(program!, '../..'), stdio: 'ignore' });
   const endpoints = PLACES.map((place) => `127.0.0.1:${base + 10 * place}`);
   for (const endpoint of endpoints)
     await until(async () => (await fetch(`http://${endpoint}/readyz`).catch(() => undefined))?.ok);
@@ -53,7 +67,7 @@ async function startFromClone({ leadingArguments }: Target): Promise<LoadedClust
     })),
     async destroy() {
       if (parent.kill()) await once(parent, 'exit');
-      removeData(directory);
+      await removeData(directory);
     },
   };
 }

@@ -8,6 +8,8 @@ import { cpuSeconds, endedChildrenCpuSeconds } from '../../../harness/server-usa
 
 /** Each of these connections has a socket to every member, and uses them in turn. */
 const CONNECTIONS_MAX = 100;
+/** Each connection signs in, which costs a server as much as a thousand puts. */
+const SIGNED_IN_CONNECTIONS_MAX = 10;
 const LOAD_TIMEOUT_MS = 600_000;
 
 export interface GeneratedLoad {
@@ -29,8 +31,14 @@ export interface LoadFigures extends LoadSummary {
   readonly generatorMicroseconds: number;
 }
 
-export interface LoadedCluster {
+interface ClusterAccess {
   readonly endpoints: string;
+  readonly ca?: string | undefined;
+  /** With its password, after a colon. */
+  readonly user?: string | undefined;
+}
+
+export interface LoadedCluster extends ClusterAccess {
   readonly members: readonly { readonly processId: number }[];
   destroy(): Promise<void>;
 }
@@ -43,13 +51,24 @@ export function installEtcdTools(): void {
 export const processIdsOf = ({ members }: Pick<LoadedCluster, 'members'>): number[] =>
   members.map(({ processId }) => processId);
 
+export function clientFlags({ endpoints, ca, user }: ClusterAccess): string[] {
+  return Object.entries({ endpoints, cacert: ca, user }).flatMap(([name, value]) =>
+    value ? `--${name}=${value}` : [],
+  );
+}
+
+export async function etcdctlAt(cluster: ClusterAccess, ...words: string[]): Promise<string> {
+  const flags = [...clientFlags(cluster), `--command-timeout=${LOAD_TIMEOUT_MS}ms`];
+  return (await promisify(execFile)('etcdctl', [...flags, ...words])).stdout;
+}
+
 export async function generateLoad(
   cluster: Omit<LoadedCluster, 'destroy'>,
   { clients, command }: GeneratedLoad,
 ): Promise<LoadFigures> {
   const flags = [
-    `--endpoints=${cluster.endpoints}`,
-    `--conns=${Math.min(clients, CONNECTIONS_MAX)}`,
+    ...clientFlags(cluster),
+    `--conns=${Math.min(clients, cluster.user ? SIGNED_IN_CONNECTIONS_MAX : CONNECTIONS_MAX)}`,
     `--clients=${clients}`,
     '--precise',
   ];

@@ -3,11 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../../../harness/cluster.ts';
 import { cpuSeconds, ownBytes, residentBytes } from '../../../harness/server-usage.ts';
 import { targetNamed } from '../../../harness/target.ts';
-import { etcdctl } from '../../../interop/keys/etcdctl/etcdctl.ts';
 import { Writer } from '../../../interop/keys/writer.ts';
 import type { BenchScenario, ComparedServers, MeasuringStep } from '../../comparison/compare.ts';
 import { recordRate } from '../../comparison/rate.ts';
 import {
+  etcdctlAt,
   type GeneratedLoad,
   generateLoad,
   installEtcdTools,
@@ -26,13 +26,16 @@ export const ETCD_SCENARIOS: Readonly<Record<string, BenchScenario>> = {
   'keys-1000000': besideEtcd((clusters) => manyKeys(clusters, 1_000_000)),
 };
 
-function besideEtcd(measure: (clusters: ComparedClusters) => Promise<void>): BenchScenario {
+export function besideEtcd(
+  measure: (clusters: ComparedClusters) => Promise<void>,
+  extraFlags: readonly string[] = [],
+): BenchScenario {
   return async (comparison) => {
     installEtcdTools();
     const clusters = await comparison.start({
       peerName: 'etcd',
-      peer: () => Cluster.start({ target: targetNamed('etcd') }),
-      synod: (target) => Cluster.start({ target }),
+      peer: () => Cluster.start({ target: targetNamed('etcd'), extraFlags }),
+      synod: (target) => Cluster.start({ target, extraFlags }),
     });
     await measure(clusters);
   };
@@ -40,12 +43,18 @@ function besideEtcd(measure: (clusters: ComparedClusters) => Promise<void>): Ben
 
 const MIB = 1024 * 1024;
 /** A new member still writes its reserve of disk space, and compiles its code. */
-export const SETTLE_MS = 60_000;
+const SETTLE_MS = 60_000;
 const IDLE_SECONDS = 20;
 
 export const puts = (clients: number, total: number, valueBytes = 256): GeneratedLoad => ({
   clients,
   command: `put --total=${total} --val-size=${valueBytes} --key-space-size=100000`,
+});
+
+/** Of the key `read`: linearizable, or serializable. */
+export const reads = (clients: number, total: number, consistency: 'l' | 's' = 'l'): GeneratedLoad => ({
+  clients,
+  command: `range read --total=${total} --consistency=${consistency}`,
 });
 
 async function idle(clusters: ComparedClusters): Promise<void> {
@@ -54,11 +63,11 @@ async function idle(clusters: ComparedClusters): Promise<void> {
   await clusters.once(memory('idle'));
 }
 
-export function idleCpu(title: string): ClusterStep {
+export function idleCpu(title: string, seconds = IDLE_SECONDS): ClusterStep {
   return async (cluster, record) => {
     const before = cpuSeconds(processIdsOf(cluster));
-    await sleep(IDLE_SECONDS * 1000);
-    record({ title, unit: 'ms/s' }, ((cpuSeconds(processIdsOf(cluster)) - before) * 1000) / IDLE_SECONDS);
+    await sleep(seconds * 1000);
+    record({ title, unit: 'ms/s' }, ((cpuSeconds(processIdsOf(cluster)) - before) * 1000) / seconds);
   };
 }
 
@@ -67,7 +76,7 @@ async function requests(clusters: ComparedClusters): Promise<void> {
   await clusters.once(async (cluster, record) => {
     await generateLoad(cluster, puts(1000, 180_000));
     await memory('after 180,000 puts')(cluster, record);
-    await etcdctl(cluster.members, ['put', 'read', 'v'.repeat(256)]);
+    await etcdctlAt(cluster, 'put', 'read', 'v'.repeat(256));
   });
   const watchers =
     '--streams=20 --watch-per-stream=200 --watched-key-total=4 --key-space-size=4 --sequential-keys';
@@ -75,14 +84,8 @@ async function requests(clusters: ComparedClusters): Promise<void> {
     'puts, 1,000 clients': puts(1000, 50_000),
     'puts, 100 clients': puts(100, 20_000),
     'puts, 1 client': puts(1, 2000),
-    'linearizable reads, 1,000 clients': {
-      clients: 1000,
-      command: 'range read --total=50000 --consistency=l',
-    },
-    'serializable reads, 1,000 clients': {
-      clients: 1000,
-      command: 'range read --total=50000 --consistency=s',
-    },
+    'linearizable reads, 1,000 clients': reads(1000, 50_000),
+    'serializable reads, 1,000 clients': reads(1000, 50_000, 's'),
     'transactions of four puts, 100 clients': {
       clients: 100,
       command: 'txn-put --total=15000 --txn-ops=4 --val-size=256 --key-space-size=100000',
@@ -138,7 +141,7 @@ export function rateAndCpu(title: string, load: GeneratedLoad): ClusterStep {
   };
 }
 
-function memory(when: string): ClusterStep {
+export function memory(when: string): ClusterStep {
   return async (cluster, record) => {
     const ids = processIdsOf(cluster);
     const title = `memory of a member ${when}`;
