@@ -20,6 +20,7 @@ export const EARLIER_RELEASES = {
   7: '8e5453db',
   8: 'c667c1f9',
   9: '87488c5b',
+  10: '3dd8b3c8',
 } as const;
 
 /**
