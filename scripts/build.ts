@@ -3,10 +3,10 @@
  * under node_modules, and a member starts faster from a few large files than from hundreds of small ones.
  */
 import { createHash } from 'node:crypto';
-import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, copyFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { type BuildOptions, build, type Plugin, stop } from 'esbuild';
 import { buildDashboard } from '../packages/dashboard/build.ts';
 import { releaseCommit } from '../packages/server/src/base/release/release-commit.ts';
 import { declarePackageTypes, sourceOf } from './declarations.ts';
@@ -100,7 +100,6 @@ const workspace: Plugin = {
 
 const OPTIONS: BuildOptions = {
   absWorkingDir: root,
-  outdir: out,
   bundle: true,
   chunkNames: 'chunk-[hash]',
   format: 'esm',
@@ -155,20 +154,29 @@ function refuseBundling(name: string): void {
   writeFileSync(join(out, `${name}.js`), `import './${check}';\nexport * from './${name}-code.js';\n`);
 }
 
-async function bundle(): Promise<void> {
-  await build({ ...OPTIONS, entryPoints: ENTRIES, splitting: true, plugins: [workspace] });
-  for (const name of NEVER_BUNDLED) refuseBundling(name);
-  await bundleClient(out);
-  await bundleCores(out);
+async function bundleServer(outdir: string): Promise<void> {
   // A member is one file too, except for the parts that it may not need.
   const member = { entryPoints: { start: START }, chunkNames: 'start-[hash]', splitting: true };
-  await build({ ...OPTIONS, ...member, plugins: [lazyBuiltins, withoutCommands, workspace] });
-  chmodSync(join(out, 'synod.js'), 0o755);
+  await Promise.all([
+    build({ ...OPTIONS, outdir, entryPoints: ENTRIES, splitting: true, plugins: [workspace] }),
+    build({ ...OPTIONS, outdir, ...member, plugins: [lazyBuiltins, withoutCommands, workspace] }),
+    bundleClient(outdir),
+  ]);
+  chmodSync(join(outdir, 'synod.js'), 0o755);
+}
+
+/** The command as the package has it. The dashboard is built when a browser first asks for it. */
+export async function bundleForClone(directory: string): Promise<void> {
+  await bundleServer(join(directory, 'dist')).finally(stop);
+  copyFileSync(join(root, 'package.json'), join(directory, 'package.json'));
+  symlinkSync(join(root, 'packages/dashboard'), join(directory, 'dist/dashboard'));
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
   rmSync(out, { recursive: true, force: true });
-  await bundle();
+  await bundleServer(out);
+  for (const name of NEVER_BUNDLED) refuseBundling(name);
+  await bundleCores(out);
   await buildDashboard(join(out, 'dashboard'));
   declarePackageTypes(LIBRARIES, out);
 }

@@ -52,7 +52,7 @@ const STARTS_MEMBERS = /\/(start-member|open-member|replicate|synod-process)\.ts
 /** The files that need only Node, relative to the root. */
 export function testFiles(): string[] {
   const patterns = [
-    'scripts/{tidy,manual,cores,test-runner,install,stages/*}.test.ts',
+    'scripts/{tidy,manual,cached-build,cores,test-runner,install,stages/*}.test.ts',
     'packages/*/test/**/*.test.ts',
   ];
   return globSync(patterns, { cwd: ROOT }).sort();

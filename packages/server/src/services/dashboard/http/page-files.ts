@@ -1,7 +1,7 @@
 /** The files of the page, from memory. They are read when a browser first asks, and in a clone they are built then. */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir, readFile, realpath } from 'node:fs/promises';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -61,5 +61,5 @@ async function readFiles(): Promise<ReadonlyMap<string, PageFile>> {
 async function builtDirectory(): Promise<string> {
   const builder = join(HOME, 'build.ts');
   if (!existsSync(builder)) return HOME;
-  return (await promisify(execFile)(process.execPath, [builder])).stdout;
+  return (await promisify(execFile)(process.execPath, [await realpath(builder)])).stdout;
 }
