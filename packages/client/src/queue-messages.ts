@@ -70,7 +70,7 @@ export function hasEnded(state: JobState): boolean {
 }
 
 export function defaultDeadLetterQueue(name: string): string {
-  return name.replace(/(\.fifo)?$/, '-dead$1');
+  return name.endsWith('.fifo') ? name.replace(/\.fifo$/, '-dead.fifo') : `${name}-dead`;
 }
 
 /** What a receive asks for to get all fields of AnsweredMessage. */
@@ -116,4 +116,18 @@ export function queueArn(name: string): string {
 
 export function redrivePolicy(deadLetterQueue: string, attempts: number): string {
   return JSON.stringify({ deadLetterTargetArn: queueArn(deadLetterQueue), maxReceiveCount: attempts });
+}
+
+/** The client library sends several calls of such an action as one, whose name ends in `Burst`. */
+export const BURST_ACTIONS: readonly string[] = ['SendMessage', 'SendJob', 'DeleteMessage', 'FinishMessage'];
+export const BURST_CALLS_MAX = 32;
+
+export interface BurstCall {
+  readonly Input: object;
+  readonly Invocation: string;
+}
+
+export interface BurstOutput {
+  /** In the order of the calls. Null: the call was refused. */
+  readonly Outputs: readonly (object | null)[];
 }

@@ -1,9 +1,17 @@
 /** The calls for one queue. Creates the queue before the first one, and gives each an id, so that a repetition has no second effect. */
 import { CallFailure } from '@synod/client/call-failure.ts';
-import { type DescribedQueue, defaultDeadLetterQueue, redrivePolicy } from '@synod/client/queue-messages.ts';
+import {
+  BURST_ACTIONS,
+  type BurstCall,
+  type BurstOutput,
+  type DescribedQueue,
+  defaultDeadLetterQueue,
+  redrivePolicy,
+} from '@synod/client/queue-messages.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { checkChoice, checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
-import { InvalidError } from './errors.ts';
+import { InvalidError, TimeoutError, UnreachableError } from './errors.ts';
+import { QueueBursts } from './queue-bursts.ts';
 import { type Cancellable, orAborted, type Requests } from './requests.ts';
 
 /** Settings of a queue. Those that are given replace the settings of an existing queue. */
@@ -42,6 +50,8 @@ const RATE_LIMIT_MAX = { count: 1_000_000_000, perSeconds: 31 * 86_400 };
 const RETENTION_SECONDS_MAX = 1_209_600;
 /** The first queue of a group waits for an election. */
 const FOUNDING_MS = 10_000;
+/** A longer message or result gains little from a burst. */
+const BURST_TEXT_LENGTH_MAX = 2_048;
 
 interface CallOptions extends Cancellable {
   readonly invocation?: string;
@@ -56,6 +66,11 @@ export class QueueCalls {
   readonly name: string;
   readonly options: QueueOptions;
   private creating: Promise<void> | undefined;
+  /** Undefined after a member of an earlier release has refused a burst. */
+  private bursts: QueueBursts | undefined = new QueueBursts({
+    alone: (action, { Input, Invocation }) => this.callAlone(action, Input, { invocation: Invocation }),
+    together: (action, calls) => this.callTogether(action, calls),
+  });
 
   constructor(requests: Requests, name: string, options: QueueOptions) {
     checkOptions('queue()', options, OPTIONS);
@@ -111,7 +126,30 @@ export class QueueCalls {
   }
 
   /** Does not create the queue. */
-  async callOnce<Output>(
+  callOnce<Output>(action: string, input: object, options: CallOptions = {}): Promise<Output> {
+    const { bursts, requests } = this;
+    // A refused call of a burst goes again later, which would change the order of a FIFO queue.
+    const mayShare = BURST_ACTIONS.includes(action) && !this.name.endsWith('.fifo') && isSmall(input);
+    if (bursts && mayShare && !options.signal && !requests.isTraced)
+      return requests.underWay(
+        bursts.add(action, { Input: input, Invocation: crypto.randomUUID() }),
+      ) as Promise<Output>;
+    bursts?.flush();
+    return this.callAlone(action, input, options);
+  }
+
+  private async callTogether(action: string, Calls: readonly BurstCall[]): Promise<BurstOutput> {
+    try {
+      return await this.callAlone(`${action}Burst`, { Calls });
+    } catch (error) {
+      if (error instanceof TimeoutError || error instanceof UnreachableError || this.requests.closed.aborted)
+        throw error;
+      if (isRefusal(error, 'InvalidAction')) this.bursts = undefined;
+      return { Outputs: [] };
+    }
+  }
+
+  private async callAlone<Output>(
     action: string,
     input: object,
     { signal, waitMs, isBackground = false, invocation = crypto.randomUUID() }: CallOptions = {},
@@ -201,6 +239,10 @@ export class QueueCalls {
       throw error;
     }
   }
+}
+
+function isSmall({ MessageBody = '', Result = '' }: { MessageBody?: string; Result?: string }): boolean {
+  return `${MessageBody}`.length + Result.length <= BURST_TEXT_LENGTH_MAX;
 }
 
 export function messageBody(data: unknown, { format }: Pick<QueueOptions, 'format'>): string {

@@ -92,6 +92,19 @@ export class Requests {
     return untilKnown(write, () => this.clock.nowMs() < endsAtMs);
   }
 
+  /** @internal Whether each call must be reported in its caller's context. */
+  get isTraced(): boolean {
+    return CALLS.hasSubscribers;
+  }
+
+  /** @internal Lets `close()` wait for a call that is not sent yet. */
+  underWay<Result>(call: Promise<Result>): Promise<Result> {
+    const forget = () => this.callsUnderWay.delete(call);
+    this.callsUnderWay.add(call);
+    call.then(forget, forget);
+    return call;
+  }
+
   beginStop(): void {
     this.stop.abort();
   }

@@ -251,7 +251,7 @@ export class Deliveries {
   private report(part: QueuePart, receipt: Receipt, progress: string): ReceiptOutcome {
     const message = this.find(part, receipt, 'held');
     if (typeof message === 'string') return message;
-    part.tell(message, { ...(part.storyOf(message.number) ?? EMPTY_STORY), progress });
+    part.tell(message, { ...(part.storyOf(message) ?? EMPTY_STORY), progress });
     return 'done';
   }
 
@@ -266,7 +266,7 @@ export class Deliveries {
       part.makeReady(message);
       return 'done';
     }
-    const story = part.storyOf(message.number) ?? EMPTY_STORY;
+    const story = part.storyOf(message) ?? EMPTY_STORY;
     const kept = story.failures.length < FAILURES_KEPT ? story.failures : story.failures.toSpliced(1, 1);
     part.tell(message, { ...story, failures: [...kept, { ...failure, attempt: message.receives }] });
     if (deadLetters && message.receives >= deadLetters.receivesMax && this.reaches(deadLetters.to))
@@ -330,7 +330,7 @@ export class Deliveries {
     history: History,
   ): void {
     const { number, strand, priority } = message;
-    const story = message.hasStory ? part.storyOf(number) : undefined;
+    const story = part.storyOf(message);
     const letter = {
       queue,
       content: present(part.shelf.content(number), 'a stored message has its content'),

@@ -51,7 +51,11 @@ function assertPart(part: QueuePart, clock: QueueClock): void {
 
 function assertMessage(message: MessageState, part: QueuePart, clock: QueueClock): void {
   const { facts, shelf } = part;
-  assert(message.hasStory === (part.storyOf(message.number) !== undefined), 'a message knows of its story');
+  const hasRow = part.storyOf({ ...message, hasStory: true, shortStory: undefined }) !== undefined;
+  assert(
+    Number(hasRow) + Number(message.shortStory !== undefined) === Number(message.hasStory),
+    'a message knows of its story, which is in one place',
+  );
   assert(message.number <= facts.lastNumber, 'a message has a number that was given out');
   assert(shelf.content(message.number) !== undefined, 'a stored message has its content');
   assert(message.fence <= clock.stamp, 'U5: a fence is the stamp of an applied command');

@@ -7,6 +7,9 @@ export const REVISED_IN = 4;
 /** The cluster version that has jobs: ids, failures, results, pauses and rate limits. */
 export const JOBS_VERSION = 5;
 
+/** The cluster version from which jobs that came together share rows. */
+export const SHARED_ROWS_VERSION = 11;
+
 /** Queues in a cluster. Past it, no queue is created. */
 export const QUEUES_MAX = 10_000;
 

@@ -1,6 +1,8 @@
 /** Everything that the state knows of a message besides its content, and its bytes. All of it is durable. */
 import { MalformedBytes } from '@synod/consensus';
 import { type FieldCodec, oneOf } from '@synod/consensus/bytes/fields.ts';
+import type { MessageStory } from './queue-commands.ts';
+import { STORY } from './queue-rows.ts';
 
 export type MessageStatus = 'delayed' | 'ready' | 'inFlight';
 
@@ -19,8 +21,9 @@ export interface MessageState {
   status: MessageStatus;
   /** What happened since the latest take: nothing, it was repeated, the timeout was changed, or the attempt has failed. */
   since: (typeof SINCE)[number];
-  /** Whether it has a row in stories.ts. */
   hasStory: boolean;
+  /** A story without progress and failures. Any other has a row in stories.ts. */
+  shortStory: MessageStory | undefined;
   receives: number;
   /** The stamp of the latest take. 0: there was none. Only rises. */
   fence: number;
@@ -40,6 +43,8 @@ const STATUS = oneOf<MessageStatus>('delayed', 'ready', 'inFlight');
 const SINCE = ['taken', 'repeated', 'changed', 'failed'] as const;
 /** A bit in the byte of `since`. It and `failed` occur from cluster version 5 on. */
 const HAS_STORY = 128;
+/** Another bit there, from SHARED_ROWS_VERSION on. The short story follows that byte. */
+const HAS_SHORT_STORY = 64;
 
 /** Written out, because a table of fields would take several times as long for each message. */
 export const MESSAGE_STATE: FieldCodec<MessageState> = {
@@ -51,7 +56,9 @@ export const MESSAGE_STATE: FieldCodec<MessageState> = {
     writer.varint(message.source);
     writer.varint(message.broughtAgeMs);
     STATUS.write(writer, message.status);
-    writer.u8(SINCE.indexOf(message.since) + (message.hasStory ? HAS_STORY : 0));
+    const { hasStory, shortStory } = message;
+    writer.u8(SINCE.indexOf(message.since) + (hasStory ? HAS_STORY : 0) + (shortStory ? HAS_SHORT_STORY : 0));
+    if (shortStory !== undefined) STORY.write(writer, shortStory);
     writer.varint(message.receives);
     writer.varint(message.fence);
     writer.varint(message.firstReceivedMs);
@@ -69,7 +76,7 @@ export const MESSAGE_STATE: FieldCodec<MessageState> = {
     const broughtAgeMs = reader.varint();
     const status = STATUS.read(reader);
     const marks = reader.u8();
-    const since = SINCE[marks % HAS_STORY];
+    const since = SINCE[marks % HAS_SHORT_STORY];
     if (since === undefined) throw new MalformedBytes(`a message with the marks ${marks}`);
     return {
       number,
@@ -81,6 +88,7 @@ export const MESSAGE_STATE: FieldCodec<MessageState> = {
       status,
       since,
       hasStory: marks >= HAS_STORY,
+      shortStory: marks & HAS_SHORT_STORY ? STORY.read(reader) : undefined,
       receives: reader.varint(),
       fence: reader.varint(),
       firstReceivedMs: reader.varint(),

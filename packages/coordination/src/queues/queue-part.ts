@@ -137,8 +137,8 @@ export class QueuePart {
     return message?.status === 'delayed' ? undefined : message;
   }
 
-  storyOf(number: number): MessageStory | undefined {
-    return this.stories.of(this.shelf.id, number);
+  storyOf(message: MessageState | undefined): MessageStory | undefined {
+    return message && this.stories.of(this.shelf.id, message);
   }
 
   /** @param source for a dead letter, the queue in which it failed */
@@ -163,6 +163,7 @@ export class QueuePart {
       status: delayMs !== undefined && delayMs + this.sharedDelayMs > 0 ? 'delayed' : 'ready',
       since: 'changed',
       hasStory: false,
+      shortStory: undefined,
       receives: letter.receives,
       fence: 0,
       firstReceivedMs: letter.firstReceivedMs,

@@ -40,6 +40,7 @@ export const SECTION = {
   gates: 8,
   recentEnds: 9,
   keptEnds: 10,
+  openEnds: 11,
 } as const;
 
 const FIRST_BYTES = 4;

@@ -78,11 +78,11 @@ export class QueueStore {
   private oldShelves: number[] = [];
   private storedStamp = 0;
 
-  constructor(backend: Backend, isRevised: () => boolean) {
+  constructor(backend: Backend, isRevised: () => boolean, sharesRows: () => boolean) {
     this.isRevised = isRevised;
     this.backend = backend;
     this.outbox = new QueueOutbox(backend);
-    this.stories = new Stories(backend, () => this.clock.stamp);
+    this.stories = new Stories(backend, () => this.clock.stamp, sharesRows);
     const callsOf = (name: keyof typeof EARLIER_WINDOWS_MS) =>
       new RecentIds(backend, {
         section: SECTION[name],
@@ -119,7 +119,7 @@ export class QueueStore {
       secondOf(key),
     );
     this.outbox.load();
-    this.stories.load();
+    this.stories.timers.load();
     for (const window of this.windows) window.load();
   }
 
@@ -129,6 +129,7 @@ export class QueueStore {
     this.storedStamp = this.clock.stamp;
     this.backend.put(FACTS_TABLE, rowKey(SECTION.clock, 0), CLOCK_ROW.encode(this.clock));
     this.storeParts(Number.POSITIVE_INFINITY);
+    this.stories.timers.store();
     for (const window of this.windows) window.store();
   }
 

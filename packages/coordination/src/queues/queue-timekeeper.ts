@@ -73,7 +73,7 @@ export class QueueTimekeeper implements LeaderWork {
     const { deadlines, windows, stories, clock, hasOldShelves } = this.queues.store;
     if (hasOldShelves) return 0;
     let dueMs = deadlines.nextMs;
-    for (const ids of [...windows, stories]) {
+    for (const ids of [...windows, stories.timers]) {
       if (ids.awaitsTick) return 0;
       dueMs = Math.min(dueMs, ids.nextExpiryMs);
     }

@@ -10,7 +10,7 @@ import type { EntryInProgress, ModuleState, StateTable } from '../state/state-mo
 import type { ClusterVersion } from '../versions/versions-module.ts';
 import { isInRange } from './command-ranges.ts';
 import { Deliveries } from './deliveries.ts';
-import { REVISED_IN } from './limits.ts';
+import { REVISED_IN, SHARED_ROWS_VERSION } from './limits.ts';
 import type { QueueCommand, QueueCommit, QueueOutcome, QueueResult } from './queue-commands.ts';
 import {
   ADOPTED_TABLE,
@@ -50,7 +50,11 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
     this.backend = backend;
     this.keyspace = keyspace;
     this.rights = rights;
-    this.store = new QueueStore(backend, () => cluster.current >= REVISED_IN);
+    this.store = new QueueStore(
+      backend,
+      () => cluster.current >= REVISED_IN,
+      () => cluster.current >= SHARED_ROWS_VERSION,
+    );
     this.deliveries = new Deliveries(this.store);
   }
 

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { assertQueueInvariants } from '../../src/queues/invariants.ts';
-import { FAILURES_KEPT, IN_FLIGHT_MAX } from '../../src/queues/limits.ts';
+import { FAILURES_KEPT, IN_FLIGHT_MAX, JOBS_VERSION, SHARED_ROWS_VERSION } from '../../src/queues/limits.ts';
 import type { GateRules, JobFailure, QueueCommand, TakenMessage } from '../../src/queues/queue-commands.ts';
 import type { StampTime } from '../../src/queues/queue-part.ts';
-import { JOBS_TABLE, STORIES_TABLE } from '../../src/queues/queue-rows.ts';
+import { FACTS_TABLE, JOBS_TABLE, rowsOf, SECTION, STORIES_TABLE } from '../../src/queues/queue-rows.ts';
 import { ReceiveGate } from '../../src/queues/receive-gate.ts';
 import { Stories } from '../../src/queues/stories.ts';
 import { MESSAGE, QUEUES, QueueMachine, SETTINGS } from './queue-machine.ts';
@@ -14,8 +14,8 @@ import { MESSAGE, QUEUES, QueueMachine, SETTINGS } from './queue-machine.ts';
 const DAY_MS = 86_400_000;
 
 class JobMachine extends QueueMachine {
-  constructor({ isOrdered = false } = {}) {
-    super({ version: 5, isOrdered });
+  constructor({ isOrdered = false, version = SHARED_ROWS_VERSION } = {}) {
+    super({ version, isOrdered });
     this.run({ ...QUEUES, queue: 2, kind: 'configure', settings: { ...SETTINGS, isOrdered } });
   }
 
@@ -65,8 +65,8 @@ class JobMachine extends QueueMachine {
 }
 
 /** How many messages a send with a known id makes: while the job waits, just before its end is forgotten, and then. */
-function resends(): number[] {
-  const queues = new JobMachine();
+function resends(version = SHARED_ROWS_VERSION): number[] {
+  const queues = new JobMachine({ version });
   const resend = (): number => {
     const before = queues.ready;
     queues.restart();
@@ -86,6 +86,7 @@ function resends(): number[] {
 
 test('U7 an id makes one message, until its end has been kept for its whole time', () => {
   assert.deepEqual(resends(), [0, 0, 1]);
+  assert.deepEqual(resends(JOBS_VERSION), [0, 0, 1]);
 });
 
 test('U7 finds a planted bug: the time for an end counts from the tick before it', (context) => {
@@ -111,11 +112,36 @@ test('a job leaves no row behind, however it goes', () => {
   for (const [name, go] of Object.entries(ways)) {
     const queues = new JobMachine();
     queues.sendJob('a');
-    assert.deepEqual(queues.rows, [1, 1]);
+    assert.deepEqual(queues.rows, [0, 1]);
     go(queues);
     queues.pass(5_000);
-    assert.deepEqual([name, queues.rows, queues.store.stories.nextExpiryMs], [name, [0, 0], Infinity]);
+    assert.deepEqual([name, queues.rows, queues.store.stories.timers.nextExpiryMs], [name, [0, 0], Infinity]);
   }
+});
+
+test('jobs share rows from their cluster version on, and those from before it end as they would have', () => {
+  const queues = new JobMachine({ version: SHARED_ROWS_VERSION - 1 });
+  const timerRows = () => [...queues.store.backend.scan(FACTS_TABLE, rowsOf(SECTION.keptEnds))].length;
+  const finish = (count: number): void => {
+    while (count-- > 0) queues.run({ ...QUEUES, kind: 'finish', receipt: queues.takeOne(), result: '7' });
+  };
+  for (let at = 0; at < 6; at++) queues.sendJob(`old ${at}`);
+  finish(2);
+  queues.pass(0);
+  finish(2);
+  assert.deepEqual([queues.rows, timerRows()], [[2, 6], 2]);
+  queues.raise(SHARED_ROWS_VERSION);
+  for (let at = 0; at < 70; at++) queues.sendJob(`new ${at}`, at === 0 ? 9_000 : 5_000);
+  queues.restart();
+  assert.deepEqual(queues.rows, [2, 76]);
+  finish(72);
+  queues.restart();
+  queues.pass(4_999);
+  assert.deepEqual([queues.rows, timerRows()], [[0, 76], 4 + 4]);
+  queues.pass(1);
+  assert.deepEqual([queues.rows, queues.part.job('new 0')?.end?.result], [[0, 1], '7']);
+  queues.pass(4_000);
+  assert.deepEqual([queues.rows, timerRows()], [[0, 0], 0]);
 });
 
 test('a message keeps its first and its latest failures, and a repeated call adds none', () => {
@@ -128,7 +154,7 @@ test('a message keeps its first and its latest failures, and a repeated call add
   queues.restart();
   const latest = Array.from({ length: FAILURES_KEPT - 1 }, (_, at) => 22 + at);
   assert.deepEqual(
-    queues.part.storyOf(1)!.failures.map(({ attempt }) => attempt),
+    queues.part.storyOf(queues.part.shelf.get(1))!.failures.map(({ attempt }) => attempt),
     [1, ...latest],
   );
 });
@@ -149,7 +175,7 @@ test('the last failure makes a dead letter at once, with its story, also in anot
         letters: queues.store.outbox.lettersTo(3, 0),
       });
     const dead = queues.store.parts.get(2)!;
-    const { failures } = dead.storyOf(dead.job('a', 1)!.number)!;
+    const { failures } = dead.storyOf(dead.shelf.get(dead.job('a', 1)!.number))!;
     assert.deepEqual(
       [failures.map(({ error }) => error), queues.part.job('a')!.end!.outcome, [...dead.deadLetters]],
       [['error 1', 'error 2'], 'failed', [[1, 1]]],

@@ -2,6 +2,7 @@
 
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { BURST_ACTIONS } from '@synod/client/queue-messages.ts';
 import { type AccessKeys, accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
@@ -19,6 +20,7 @@ import { type OwnCall, OwnCallError, WaitingClient } from '../../host/own-calls.
 import { unreadiness } from '../../host/readiness.ts';
 import type { ActionCall, QueueMember } from './actions/action-call.ts';
 import { ACTIONS } from './actions/action-list.ts';
+import { runBurst } from './actions/bursts.ts';
 import { type BrokerHost, QueueBroker } from './broker/broker.ts';
 import type { GroupQuestion } from './broker/group-router.ts';
 import { catchUp, inTime, unavailable } from './broker/service-calls.ts';
@@ -42,6 +44,7 @@ const HEALTH_REQUEST = /^(GET|HEAD) \/_?health$/;
 
 /** Their cost grows with the number of queues, topics or messages. */
 const LONG_READ = /^(List(?!QueueTags|TagsFor|MessageMove)|Describe(Queues|Topics)|Peek)/;
+const CARRIED_ACTIONS = new Map(BURST_ACTIONS.map((name) => [`${name}Burst`, name]));
 const OWN_WORK = kindsOf('synod')('queues in a worker');
 
 /** All other errors are invalid arguments. */
@@ -167,7 +170,9 @@ export class QueueServer implements SqsFrontParts {
         client,
         work: client.work ?? ownWork,
       };
+      const carried = CARRIED_ACTIONS.get(action);
       try {
+        if (carried !== undefined) return await runBurst(call, (one) => this.run(carried, one));
         return (await this.run(action, call, EVENT_ACTIONS.get(action))) ?? {};
       } finally {
         ownWork?.end();

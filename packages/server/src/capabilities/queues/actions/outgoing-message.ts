@@ -22,7 +22,6 @@ export interface OutgoingMessage extends MessageContent {
   readonly delayMs: number;
   /** As the limits count them (Q24). */
   readonly bytes: number;
-  readonly md5OfBody: string;
   readonly md5OfAttributes: string | undefined;
   readonly md5OfTraceHeader: string | undefined;
 }
@@ -63,7 +62,6 @@ export function readOutgoing(
     priority: priorityOf(attributes),
     delayMs: Math.max(delayMsOf(entry, queue), longDelayMsOf(attributes, queue, sentMs)),
     bytes: body.length + bytesOfAttributes(attributes),
-    md5OfBody: hash('md5', body),
     md5OfAttributes: md5OfAttributes(attributes),
     md5OfTraceHeader: md5OfAttributes(trace),
   };

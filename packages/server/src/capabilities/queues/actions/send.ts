@@ -93,10 +93,11 @@ async function send(
   queue: DefinedQueue,
   outgoing: readonly OutgoingMessage[],
 ): Promise<object[]> {
-  const contents = outgoing.map(({ md5OfBody, md5OfAttributes, groupId, deduplicationId }) =>
+  const md5OfBodies = outgoing.map(({ body }) => hash('md5', body));
+  const contents = outgoing.map(({ md5OfAttributes, groupId, deduplicationId }, at) =>
     queue.isFifo
-      ? [md5OfBody, md5OfAttributes, groupId, deduplicationId]
-      : [md5OfBody, md5OfAttributes, groupId],
+      ? [md5OfBodies[at], md5OfAttributes, groupId, deduplicationId]
+      : [md5OfBodies[at], md5OfAttributes, groupId],
   );
   const invocation = invocationOf(call, 'send', queue.id, contents);
   const ids = createHash('shake128', { outputLength: outgoing.length * MESSAGE_ID_BYTES })
@@ -122,7 +123,7 @@ async function send(
     const { content } = present(messages[at], 'each outgoing message was encoded');
     return {
       MessageId: messageIdOf(firstId === undefined ? content : Buffer.from(firstId, 'latin1')),
-      MD5OfMessageBody: message.md5OfBody,
+      MD5OfMessageBody: md5OfBodies[at],
       MD5OfMessageAttributes: message.md5OfAttributes,
       MD5OfMessageSystemAttributes: message.md5OfTraceHeader,
       SequenceNumber: queue.isFifo

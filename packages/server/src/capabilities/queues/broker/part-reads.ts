@@ -147,7 +147,7 @@ export function searchMessages(
     if (bytes > SLICE.bytes) break;
     next = message.number + 1;
     if (source !== 0 && message.source !== source) continue;
-    const story = message.hasStory ? part.storyOf(message.number) : undefined;
+    const story = part.storyOf(message);
     const content = isMessageId ? part.shelf.content(message.number) : undefined;
     bytes += content?.length ?? 0;
     if (story?.id === id || (content && messageIdOf(content) === id))
@@ -157,7 +157,7 @@ export function searchMessages(
 }
 
 function storedMessage(group: number, part: QueuePart, message: MessageState): StoredMessage {
-  const story = message.hasStory ? part.storyOf(message.number) : undefined;
+  const story = part.storyOf(message);
   return { group, message: { ...message }, content: contentOf(part, message), story };
 }
 

@@ -340,7 +340,7 @@ function contentsOf(
   return messages.flatMap((taken) => {
     // A later entry may have deleted the message already.
     const content = part?.shelf.content(taken.number);
-    const story = wantsStories ? part?.storyOf(taken.number) : undefined;
+    const story = wantsStories ? part?.storyOf(part.shelf.get(taken.number)) : undefined;
     return content === undefined ? [] : { group: group.number, taken, content, story };
   });
 }
