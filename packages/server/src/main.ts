@@ -16,6 +16,9 @@ const NOT_CLIENT = /^(init|join|service|dev|sim|check|rebuild|help|version|-h|--
 if (command === 'start' || command === 'init' || command === 'join') {
   const { MEMBER_RUNTIME, restartWith } = await import('./terminal/process/runtime-settings.ts');
   restartWith(MEMBER_RUNTIME);
+} else if (/ (backup|snapshot) (create|save|restore|verify) /.test(process.argv.join(' '))) {
+  const { STREAMING_RUNTIME, restartWith } = await import('./terminal/process/runtime-settings.ts');
+  restartWith(STREAMING_RUNTIME);
 }
 
 if (command === 'start') {

@@ -24,6 +24,15 @@ const hasFewTasks = [
 ].some((limit = '') => Number.parseInt(limit, 10) < TASKS_MIN);
 const hasLittleAddressSpace = /^Max address space +\d/m.test(limits);
 
+/**
+ * Without the first flag, every few megabytes of buffers cause a full collection. V8 lets dead young buffers reach four times the
+ * second size. That must fit into the room by which a small heap may grow, or a stream of data again causes full collections.
+ */
+const BUFFER_FLAGS =
+  V8_MAJOR === 13
+    ? ['--external-memory-accounted-in-global-limit', '--scavenger-max-new-space-capacity-mb=4']
+    : [];
+
 export const MEMBER_RUNTIME: RuntimeSettings = {
   flags: [
     // V8 sizes its heap by the machine's memory: up to 128 MiB for young objects, and four times what is alive for old ones.
@@ -31,11 +40,7 @@ export const MEMBER_RUNTIME: RuntimeSettings = {
     ...(V8_MAJOR <= 13 ? ['--heap-growing-percent=50', '--no-parallel-scavenge'] : []),
     // After one burst of long waits, V8 would make all further requests' objects old from the start. That costs a seventh of the speed.
     ...(V8_MAJOR <= 13 ? ['--no-allocation-site-pretenuring'] : []),
-    // Otherwise every few megabytes of buffers cause a full collection.
-    ...(V8_MAJOR === 13 ? ['--external-memory-accounted-in-global-limit'] : []),
-    // V8 lets dead young buffers reach four times this size, by default 128 MiB. Malloc would keep the memory of each such peak.
-    // A size of 4 or 8 slows downloads of files by a tenth or more.
-    ...(V8_MAJOR === 13 ? ['--scavenger-max-new-space-capacity-mb=16'] : []),
+    ...BUFFER_FLAGS,
     // Otherwise each instance of WebAssembly reserves 10 GiB.
     ...(hasLittleAddressSpace ? ['--disable-wasm-trap-handler'] : []),
   ],
@@ -45,9 +50,10 @@ export const MEMBER_RUNTIME: RuntimeSettings = {
     // Each of those threads would keep freed memory for itself.
     MALLOC_ARENA_MAX: '2',
     // By default malloc raises these thresholds up to 32 and 64 MiB, and then keeps the memory of freed buffers.
-    // An mmap threshold of 128 KiB slows large writes by a sixth.
+    // An mmap threshold of 128 KiB slows large writes by a sixth. A trim threshold below those dead buffers gives their pages back after
+    // each collection, only to fetch them again.
     MALLOC_MMAP_THRESHOLD_: `${2 * MIB}`,
-    MALLOC_TRIM_THRESHOLD_: `${4 * MIB}`,
+    MALLOC_TRIM_THRESHOLD_: `${32 * MIB}`,
   },
 };
 
@@ -55,7 +61,14 @@ export const MEMBER_RUNTIME: RuntimeSettings = {
 export const SMALL_HEAP_FLAGS = [
   '--max-semi-space-size=2',
   ...(V8_MAJOR <= 13 ? ['--heap-growing-percent=50'] : []),
+  ...BUFFER_FLAGS,
 ];
+
+/** For a command that streams a backup. Its packs outweigh its heap, so every few would cause a full collection. */
+export const STREAMING_RUNTIME: RuntimeSettings = {
+  flags: [...BUFFER_FLAGS, ...(V8_MAJOR === 13 ? ['--initial-old-space-size=64'] : [])],
+  environment: {},
+};
 
 /** The flags that the given options of Node neither set nor turn off. */
 export function missingFlags(flags: readonly string[], given = ''): string[] {
