@@ -24,7 +24,7 @@ export interface SimpleTokensParts {
 
 export class SimpleTokens {
   private readonly parts: SimpleTokensParts;
-  /** In the order of their deadlines. */
+  /** In the order of their deadlines, to the second. */
   private readonly tokens = new Map<string, Token>();
 
   constructor(parts: SimpleTokensParts) {
@@ -45,8 +45,8 @@ export class SimpleTokens {
       return undefined;
     }
     const deadlineMs = nowMs + this.parts.ttlMs;
-    // Moving a token to the end is costly, so a busy token moves once in a millisecond.
-    if (Math.floor(deadlineMs) !== Math.floor(token.deadlineMs)) {
+    // Moving a token to the end is costly, so a busy token moves once in a second.
+    if (Math.floor(deadlineMs / 1000) !== Math.floor(token.deadlineMs / 1000)) {
       this.tokens.delete(text);
       this.tokens.set(text, token);
     }

@@ -23,6 +23,8 @@ export class ConnectionOutput {
   /** The buffer in which `reserve` made room. Bytes up to `length` are written. */
   buffer: Buffer = NOTHING;
   length = 0;
+  /** The buffer of a write that was not done at once. No write over TLS is. */
+  private lent: Buffer = NOTHING;
   /** Buffers filled before `buffer` in this turn. */
   private full: Buffer[] = [];
   private fullBytes = 0;
@@ -69,6 +71,10 @@ export class ConnectionOutput {
   }
 
   private makeRoom(bytes: number): void {
+    if (this.length === 0 && this.lent.length >= bytes && this.socket.writableLength === 0) {
+      [this.buffer, this.lent] = [this.lent, NOTHING];
+      return;
+    }
     const needed = this.length + bytes;
     if (needed <= OUTPUT_BUFFER_BYTES_MAX) {
       while (this.capacityBytes < needed) this.capacityBytes *= 2;
@@ -136,6 +142,7 @@ export class ConnectionOutput {
       socket.uncork();
     }
     this.length = 0;
+    this.lent = socket.writableLength > 0 && this.reusesBuffers && !mayWait ? this.buffer : NOTHING;
     if (socket.writableLength > 0 || !this.reusesBuffers) this.buffer = NOTHING;
     this.blocked = socket.writableNeedDrain;
     if (!this.blocked) this.flushed();
@@ -145,6 +152,7 @@ export class ConnectionOutput {
   tick(): void {
     if (!this.usedSinceTick && this.length === 0) {
       this.buffer = NOTHING;
+      this.lent = NOTHING;
       this.capacityBytes = OUTPUT_BUFFER_BYTES_MIN;
     }
     this.usedSinceTick = false;
@@ -154,6 +162,7 @@ export class ConnectionOutput {
   close(): void {
     this.closed = true;
     this.buffer = NOTHING;
+    this.lent = NOTHING;
     this.length = 0;
     this.full = [];
     this.fullBytes = 0;

@@ -18,11 +18,9 @@ export class SimpleTokenKind implements Tokens {
   }
 
   identify(token: string, done: (owner: TokenOwner | undefined) => void): void {
-    if (this.tokens.find(token) !== undefined || !this.mayBeAhead(token)) {
-      done(this.ownerOf(token));
-      return;
-    }
-    this.service.auth({ complete: () => done(this.ownerOf(token)) });
+    const owner = this.ownerOf(token);
+    if (owner !== undefined || !this.mayBeAhead(token)) done(owner);
+    else this.service.auth({ complete: () => done(this.ownerOf(token)) });
   }
 
   issue(user: string, authRevision: number, done: (issue: TokenIssue) => void): void {

@@ -55,7 +55,7 @@ export function userOf(caller: ReturnType<Identity['caller']>): string | undefin
 export function tokenOf(call: CallMetadata): string | undefined {
   for (const header of TOKEN_HEADERS) {
     const value = call.metadata(header);
-    if (value !== undefined) return value.replace(BEARER, '');
+    if (value !== undefined) return value.includes(' ') ? value.replace(BEARER, '') : value;
   }
   return undefined;
 }
