@@ -13,6 +13,8 @@ const TEXTS = {
   },
   'synod.v1.CallResponse': {
     output: [1, 'string'],
+    /** The output's field `bytes`, if it is binary. */
+    bytes: [2, 'bytes view'],
   },
 } as const;
 
@@ -81,5 +83,6 @@ export async function callOwn<Actions, Name extends keyof Actions & string>(
   const { audit, isRepeatable = audit === 'none', waitMs } = actions[action];
   const request = { service: name, action, input: JSON.stringify(input) };
   const rpc = { ...OWN_CALL, isRepeatable, isLocal };
-  return JSON.parse((await client.call(rpc, request, { waitMs, ...options })).output);
+  const { output, bytes } = await client.call(rpc, request, { waitMs, ...options });
+  return bytes.length > 0 ? { ...JSON.parse(output), bytes } : JSON.parse(output);
 }

@@ -41,8 +41,8 @@ export const TRANSACTION_DEPTH_MAX = 256;
 /** Keys that a transaction may examine if fewer exist. Past it: `transactionLooksAtTooMany`. They take about 100 ms. */
 export const TRANSACTION_KEYS_MAX = 40_000;
 
-/** Rows visited per turn of the event loop to remove what is compacted. */
-export const SWEEP_ROWS_A_TURN = 1_000;
+/** Rows visited in one step to remove what is compacted. */
+export const SWEEP_ROWS_A_TURN = 500;
 /** Rows of a large deletion that are written in one turn. They take about a millisecond. */
 export const DELETED_ROWS_A_TURN = 256;
 

@@ -71,3 +71,22 @@ function effectOf(word: number, following: number): number {
     TABLES[table + (word >>> 24)]!
   );
 }
+
+/** The checksum of two runs together, from the checksums of both. It does not read their bytes again. */
+export function joinCrc32c(first: number, second: number, secondBytes: number): number {
+  let shifted = first;
+  // Appending a byte multiplies by x^8. The highest bit stands for x^0.
+  for (let power = 1 << 23, left = secondBytes; left > 0; left >>>= 1, power = multiply(power, power))
+    if (left & 1) shifted = multiply(shifted, power);
+  return (shifted ^ second) >>> 0;
+}
+
+/** Modulo the polynomial. */
+function multiply(one: number, other: number): number {
+  let product = 0;
+  for (let terms = one | 0, shifted = other | 0; terms !== 0; terms <<= 1) {
+    product ^= shifted & (terms >> 31);
+    shifted = (shifted >>> 1) ^ (REVERSED_POLYNOMIAL & -(shifted & 1));
+  }
+  return product;
+}

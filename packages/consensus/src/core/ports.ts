@@ -15,6 +15,15 @@ export interface Clock {
   nowMs(): number;
   /** Runs `job` once, after everything already queued in this turn of the event loop. */
   defer(job: () => void): void;
+  /** As `defer`, for a step of long work that should yield to clients. Default: `defer`. */
+  deferBulk?(step: () => void): void;
+  /** Whether no client was served lately. Default: false. */
+  isQuiet?(): boolean;
+}
+
+export function deferBulk(clock: Pick<Clock, 'defer' | 'deferBulk'>, step: () => void): void {
+  if (clock.deferBulk === undefined) clock.defer(step);
+  else clock.deferBulk(step);
 }
 
 /**
@@ -46,6 +55,8 @@ export interface Disk {
   write(path: string, offset: number, chunks: readonly Uint8Array[], done: DiskCallback): void;
   /** Makes everything written to the file durable. */
   sync(path: string, done: DiskCallback): void;
+  /** Begins a sync that later writes do not wait for, so that the next `sync` has less to do. It promises nothing. Default: `sync`. */
+  beginSync?(path: string, done: DiskCallback): void;
   /** Renames a file, replacing the target, and makes the names durable. */
   rename(from: string, to: string, done: DiskCallback): void;
   /** Cuts the file to `sizeBytes`, durably. */

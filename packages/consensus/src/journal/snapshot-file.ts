@@ -9,7 +9,7 @@
 import { MalformedBytes } from '../bytes/malformed.ts';
 import { ByteReader } from '../bytes/reader.ts';
 import { ByteWriter } from '../bytes/writer.ts';
-import { crc32c } from '../checksum/crc32c.ts';
+import { crc32c, joinCrc32c } from '../checksum/crc32c.ts';
 import type { SnapshotMeta } from '../core/effects.ts';
 import type { Disk } from '../core/ports.ts';
 import { GROUP_ZERO, type GroupNumber } from '../vocabulary/numbers.ts';
@@ -58,11 +58,16 @@ export class SnapshotFileEncoder {
     const writer = new ByteWriter(piece.length + CHUNK_HEADER_BYTES);
     for (let from = 0; from < piece.length; from += SNAPSHOT_CHUNK_BYTES_MAX) {
       const chunk = piece.subarray(from, from + SNAPSHOT_CHUNK_BYTES_MAX);
-      writer.u32(chunk.length);
-      writer.u32(crc32c(chunk));
+      const sum = crc32c(chunk);
+      const head = new ByteWriter(CHUNK_HEADER_BYTES);
+      head.u32(chunk.length);
+      head.u32(sum);
+      writer.raw(this.give(head.finish()));
       writer.raw(chunk);
+      this.sum = joinCrc32c(this.sum, sum, chunk.length);
+      this.offset += chunk.length;
     }
-    return this.give(writer.finish());
+    return writer.finish();
   }
 
   footer(): Uint8Array {
@@ -135,7 +140,7 @@ export class SnapshotFileReader {
     const chunk = this.disk.read(this.path, this.offset + CHUNK_HEADER_BYTES, length);
     if (chunk.length < length) throw new MalformedBytes(`the file ends within the chunk at ${this.offset}`);
     if (crc32c(chunk) !== sum) throw new MalformedBytes(`the chunk at ${this.offset} has a wrong checksum`);
-    this.sum = crc32c(chunk, 0, length, crc32c(head, 0, CHUNK_HEADER_BYTES, this.sum));
+    this.sum = joinCrc32c(crc32c(head, 0, CHUNK_HEADER_BYTES, this.sum), sum, length);
     this.offset += CHUNK_HEADER_BYTES + length;
     return chunk;
   }

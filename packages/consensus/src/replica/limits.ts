@@ -51,14 +51,14 @@ export const LOG_BYTES_DURING_TRANSFER_FACTOR = 4;
 /** Bytes of a snapshot file in one message. */
 export const SNAPSHOT_MESSAGE_BYTES = 128 * 1024;
 
-/** Bytes sent to one receiver and not acknowledged yet. */
-export const SNAPSHOT_WINDOW_BYTES = 1024 * 1024;
+/** Bytes sent to one receiver and not acknowledged yet. So many may arrive while it syncs the earlier ones. */
+export const SNAPSHOT_WINDOW_BYTES = 4 * 1024 * 1024;
 
 /** Bytes of a snapshot that one turn writes, verifies or restores. */
 export const SNAPSHOT_BYTES_PER_TURN = 256 * 1024;
 
 /** Bytes passed to the disk and not written yet at which making a file pauses. */
-export const SNAPSHOT_WRITING_BYTES_MAX = 2 * 1024 * 1024;
+export const SNAPSHOT_WRITING_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Bytes of a snapshot file between two syncs. A single sync of a large file would delay the journal's syncs. */
 export const SNAPSHOT_BYTES_PER_SYNC = 4 * 1024 * 1024;

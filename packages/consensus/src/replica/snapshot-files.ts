@@ -3,8 +3,17 @@
  * synced, read back, verified and renamed. A restart trusts only files that got their final name in this way.
  */
 import { MalformedBytes } from '../bytes/malformed.ts';
+import { lengthOfAll } from '../bytes/writer.ts';
 import type { SnapshotMeta } from '../core/effects.ts';
-import type { Clock, Disk, DiskError, PartialImages, StateImage } from '../core/ports.ts';
+import {
+  type Clock,
+  type Disk,
+  type DiskCallback,
+  type DiskError,
+  deferBulk,
+  type PartialImages,
+  type StateImage,
+} from '../core/ports.ts';
 import { DiskFailure } from '../journal/journal-error.ts';
 import { groupPrefix } from '../journal/segment-name.ts';
 import { SnapshotFileEncoder, SnapshotFileReader } from '../journal/snapshot-file.ts';
@@ -31,7 +40,11 @@ interface SealPorts {
 
 /** Completes a file: syncs it, verifies it, and gives it its final name. */
 export function sealSnapshotFile(
-  ports: SealPorts & { readonly clock: Pick<Clock, 'nowMs'>; readonly fits?: PartialImages['fits'] },
+  ports: SealPorts & {
+    readonly clock: Pick<Clock, 'nowMs'>;
+    readonly fits?: PartialImages['fits'];
+    readonly renaming?: () => void;
+  },
   partPath: string,
   done: (result: SealResult) => void,
 ): void {
@@ -48,6 +61,7 @@ export function sealSnapshotFile(
       },
       end: (meta) => {
         const path = snapshotPath(meta.index, group);
+        ports.renaming?.();
         disk.rename(partPath, path, (error) => {
           done(error === undefined ? { kind: 'sealed', meta, path, syncMs } : { kind: 'disk', error });
         });
@@ -55,6 +69,11 @@ export function sealSnapshotFile(
       failed: done,
     });
   });
+}
+
+export function beginSync(disk: Disk, path: string, done: DiskCallback): void {
+  if (disk.beginSync === undefined) disk.sync(path, done);
+  else disk.beginSync(path, done);
 }
 
 export interface FileVisitor {
@@ -137,13 +156,17 @@ export interface SnapshotWritten {
   readonly encodingMs: number;
 }
 
-/** Writes an image of the state to a file, a limited amount per turn, while the state goes on changing. */
+/** Writes an image of the state to a file, in spare time, while the state goes on changing. */
 export class SnapshotProduction {
+  /** Of the unfinished file. */
+  readonly path: string;
+  /** What may be read there. 0 from its rename on. */
+  readableBytes = 0;
+  onGrowth: (() => void) | undefined;
   private readonly ports: SealPorts & { readonly clock: Clock };
   private readonly disk: Disk;
   private readonly clock: Clock;
   private readonly image: StateImage;
-  private readonly path: string;
   private readonly done: (result: SealResult, written: SnapshotWritten) => void;
   private readonly encoder: SnapshotFileEncoder;
   /** Bytes passed to the disk and not written yet. */
@@ -163,10 +186,15 @@ export class SnapshotProduction {
     meta: SnapshotMeta,
     done: (result: SealResult, written: SnapshotWritten) => void,
   ) {
-    this.ports = ports;
-    this.disk = ports.disk;
-    this.encoder = new SnapshotFileEncoder(ports.group);
-    this.clock = ports.clock;
+    const { disk, group, clock } = ports;
+    this.ports = {
+      disk,
+      group,
+      clock: { nowMs: () => clock.nowMs(), defer: (step) => deferBulk(clock, step) },
+    };
+    this.disk = disk;
+    this.encoder = new SnapshotFileEncoder(group);
+    this.clock = this.ports.clock;
     this.image = image;
     this.done = done;
     this.path = snapshotPartPath(meta.index, ports.group, 'own');
@@ -174,7 +202,7 @@ export class SnapshotProduction {
       if (removeError !== undefined) return this.end({ kind: 'disk', error: removeError });
       this.disk.create(this.path, 0, (createError) => {
         if (createError !== undefined) return this.end({ kind: 'disk', error: createError });
-        this.write(this.encoder.header(meta));
+        this.write([this.encoder.header(meta)]);
         this.turn();
       });
     });
@@ -191,17 +219,16 @@ export class SnapshotProduction {
 
   private encodeSome(): void {
     const stopAt = this.encoder.offset + SNAPSHOT_BYTES_PER_TURN;
-    while (this.encoder.offset < stopAt && this.writingBytes < SNAPSHOT_WRITING_BYTES_MAX) {
-      if (this.awaitsPiece()) return;
+    const parts: Uint8Array[] = [];
+    while (this.encoder.offset < stopAt && !this.encoded && !this.awaitsPiece()) {
       const piece = this.image.next();
       if (piece === undefined) {
         this.encoded = true;
         this.image.close();
-        this.write(this.encoder.footer());
-        return;
-      }
-      if (piece.length > 0) this.write(this.encoder.piece(piece));
+        parts.push(this.encoder.footer());
+      } else if (piece.length > 0) parts.push(this.encoder.piece(piece));
     }
+    if (parts.length > 0) this.write(parts);
   }
 
   private awaitsPiece(): boolean {
@@ -215,21 +242,31 @@ export class SnapshotProduction {
     this.clock.defer(() => this.turn());
   }
 
-  private write(bytes: Uint8Array): void {
-    this.writingBytes += bytes.length;
-    this.unsyncedBytes += bytes.length;
-    this.disk.write(this.path, this.encoder.offset - bytes.length, [bytes], (error) => {
-      this.writingBytes -= bytes.length;
+  private write(parts: readonly Uint8Array[]): void {
+    const bytes = lengthOfAll(parts);
+    this.writingBytes += bytes;
+    this.unsyncedBytes += bytes;
+    this.disk.write(this.path, this.encoder.offset - bytes, parts, (error) => {
+      this.writingBytes -= bytes;
       if (this.ended) return;
       if (error !== undefined) return this.end({ kind: 'disk', error });
+      this.readableBytes += bytes;
+      this.onGrowth?.();
       if (!this.encoded) this.continueLater();
-      else if (this.writingBytes === 0) sealSnapshotFile(this.ports, this.path, (result) => this.end(result));
+      else if (this.writingBytes === 0) this.seal();
     });
     if (this.unsyncedBytes < SNAPSHOT_BYTES_PER_SYNC) return;
     this.unsyncedBytes = 0;
-    this.disk.sync(this.path, (error) => {
+    beginSync(this.disk, this.path, (error) => {
       if (error !== undefined) this.end({ kind: 'disk', error });
     });
+  }
+
+  private seal(): void {
+    const renaming = (): void => {
+      this.readableBytes = 0;
+    };
+    sealSnapshotFile({ ...this.ports, renaming }, this.path, (result) => this.end(result));
   }
 
   private end(result: SealResult): void {

@@ -56,10 +56,15 @@ export type SnapshotMessage =
    */
   | { readonly kind: 'request'; readonly atLeast: number };
 
+/** The size in an offer of a file that is still being made. A second offer tells the real size. */
+export const GROWING = Number.MAX_SAFE_INTEGER;
+
 const CODE_OFFER = 1;
 const CODE_CHUNK = 2;
 const CODE_ACKNOWLEDGEMENT = 3;
 const CODE_REQUEST = 4;
+/** Releases before 0.11 ignore it, and take the second offer. */
+const CODE_EARLY_OFFER = 5;
 
 const STATES: readonly ReceiverState[] = ['receiving', 'verifying', 'installed', 'refused'];
 
@@ -73,7 +78,7 @@ export function encodeSnapshotMessage(message: SnapshotMessage): Uint8Array {
   };
   switch (message.kind) {
     case 'offer':
-      begin(CODE_OFFER, message.file);
+      begin(message.sizeBytes === GROWING ? CODE_EARLY_OFFER : CODE_OFFER, message.file);
       writer.varint(message.index);
       writer.varint(message.sizeBytes);
       writer.bytes(message.install);
@@ -116,6 +121,7 @@ export function decodeSnapshotMessage(encoded: Uint8Array): SnapshotMessage {
 function decodeBody(reader: ByteReader, code: number, file: SnapshotFileId): SnapshotMessage {
   switch (code) {
     case CODE_OFFER:
+    case CODE_EARLY_OFFER:
       return {
         kind: 'offer',
         file,

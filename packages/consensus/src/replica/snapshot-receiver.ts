@@ -7,7 +7,7 @@
 import type { Clock, Disk, DiskError, PartialImages } from '../core/ports.ts';
 import { type GroupNumber, type LogIndex, logIndex, type MemberId } from '../vocabulary/numbers.ts';
 import { SNAPSHOT_BYTES_PER_SYNC } from './limits.ts';
-import { sealSnapshotFile, snapshotPartPath } from './snapshot-files.ts';
+import { beginSync, sealSnapshotFile, snapshotPartPath } from './snapshot-files.ts';
 import {
   type ReceiverState,
   type SnapshotFileId,
@@ -22,7 +22,8 @@ interface Arrival {
   readonly from: MemberId;
   readonly file: SnapshotFileId;
   readonly index: LogIndex;
-  readonly sizeBytes: number;
+  /** It may be GROWING at first. */
+  sizeBytes: number;
   readonly path: string;
   /** The latest message for the core from the sender. */
   install: Uint8Array;
@@ -110,8 +111,10 @@ export class SnapshotReceiver {
     const arrival = this.arrival;
     if (arrival !== undefined && isOffered(arrival)) {
       arrival.install = offer.install.slice();
+      arrival.sizeBytes = Math.min(arrival.sizeBytes, offer.sizeBytes);
       // Chunks sent before this offer will not arrive any more.
       if (arrival.stage === 'verifying') this.answer(from, offer.file, 'verifying', arrival.written);
+      else if (arrival.stage === 'receiving' && arrival.written === arrival.sizeBytes) this.verify(arrival);
       else if (arrival.taken === arrival.written) this.acknowledge(arrival);
       return;
     }
@@ -148,7 +151,7 @@ export class SnapshotReceiver {
 
   private sync(arrival: Arrival): void {
     arrival.synced = arrival.taken;
-    this.ports.disk.sync(arrival.path, (error) => {
+    beginSync(this.ports.disk, arrival.path, (error) => {
       if (this.stopped || this.arrival !== arrival) return;
       if (error !== undefined) this.ports.failed(error);
     });

@@ -4,7 +4,15 @@
  */
 
 import type { SnapshotMeta } from '../core/effects.ts';
-import type { Clock, Disk, DiskError, PartialImages, StateImage } from '../core/ports.ts';
+import {
+  type Clock,
+  type Disk,
+  type DiskError,
+  deferBulk,
+  type PartialImages,
+  type StateImage,
+} from '../core/ports.ts';
+import { DiskFailure } from '../journal/journal-error.ts';
 import { type GroupNumber, type LogIndex, type MemberId, NO_INDEX } from '../vocabulary/numbers.ts';
 import {
   SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS,
@@ -14,13 +22,14 @@ import {
 } from './limits.ts';
 import type { ElectionTimeout } from './patience-gauge.ts';
 import { SnapshotProduction, type SnapshotWritten, snapshotPath } from './snapshot-files.ts';
-import { type SnapshotFileId, type SnapshotMessage, sameFile } from './snapshot-messages.ts';
+import { GROWING, type SnapshotFileId, type SnapshotMessage, sameFile } from './snapshot-messages.ts';
 
 interface SnapshotFile {
   readonly id: SnapshotFileId;
   readonly path: string;
   readonly meta: SnapshotMeta;
-  readonly sizeBytes: number;
+  /** GROWING until the file is complete. */
+  sizeBytes: number;
 }
 
 interface Transfer {
@@ -37,6 +46,8 @@ interface Transfer {
   sent: number;
   /** Whether the receiver answered the last offer. Chunks are sent only then. */
   accepted: boolean;
+  /** Whether the next chunk waits for spare time. */
+  isPlanned: boolean;
   /** Ticks since the last message from the receiver. */
   silentTicks: number;
   /** When the file was first offered. */
@@ -73,8 +84,8 @@ export class SnapshotSender {
   private readonly transfers = new Map<MemberId, Transfer>();
   /** The newest file with the whole state, made since this start of the member. */
   private file: SnapshotFile | undefined;
-  /** The final path of the file that is being made. The file appears there before the disk reports the rename. */
-  private producingPath: string | undefined;
+  /** The file that is being made. It appears at its path before the disk reports the rename. */
+  private making: { readonly file: SnapshotFile; readonly production: SnapshotProduction } | undefined;
   /** The number of the next file. Rises until the member restarts. */
   private nextNumber = 1;
   private stopped = false;
@@ -101,6 +112,7 @@ export class SnapshotSender {
       acknowledged: 0,
       sent: 0,
       accepted: false,
+      isPlanned: false,
       silentTicks: 0,
       offeredAtMs: 0,
     };
@@ -123,11 +135,10 @@ export class SnapshotSender {
   }
 
   /**
-   * The lowest index among the files being sent. Receivers need the log entries after it. Undefined if no file is being
-   * sent.
+   * The lowest index among the files being made or sent. Receivers need the log entries after it. Undefined if there is none.
    */
   get neededAfter(): LogIndex | undefined {
-    let lowest: LogIndex | undefined;
+    let lowest = this.making?.file.meta.index;
     for (const { file } of this.transfers.values())
       if (file !== undefined && (lowest === undefined || file.meta.index < lowest)) lowest = file.meta.index;
     return lowest;
@@ -136,7 +147,7 @@ export class SnapshotSender {
   /** Files that must not be removed. */
   pathsInUse(): Set<string> {
     const paths = new Set<string>();
-    if (this.producingPath !== undefined) paths.add(this.producingPath);
+    if (this.making !== undefined) paths.add(this.making.file.path);
     if (this.file !== undefined) paths.add(this.file.path);
     for (const { file } of this.transfers.values()) if (file !== undefined) paths.add(file.path);
     return paths;
@@ -165,6 +176,8 @@ export class SnapshotSender {
     const { electionTimeoutTicks } = this.ports.patience;
     for (const transfer of [...this.transfers.values()]) {
       if (transfer.file === undefined || this.ports.isBacklogged(transfer.to)) continue;
+      // Its completion brings another offer.
+      if (transfer.file.sizeBytes === GROWING) continue;
       transfer.silentTicks++;
       if (transfer.silentTicks > SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS * electionTimeoutTicks)
         this.finish(transfer, NO_INDEX);
@@ -181,7 +194,7 @@ export class SnapshotSender {
     transfer.silentTicks = 0;
     switch (message.state) {
       case 'installed':
-        transfer.acknowledged = file.sizeBytes;
+        if (file.sizeBytes !== GROWING) transfer.acknowledged = file.sizeBytes;
         this.finish(transfer, file.meta.index);
         return;
       case 'refused':
@@ -215,13 +228,13 @@ export class SnapshotSender {
   }
 
   private assign(transfer: Transfer, file: SnapshotFile): void {
+    if (transfer.file === undefined) transfer.offeredAtMs = this.ports.clock.nowMs();
     transfer.file = file;
-    transfer.offeredAtMs = this.ports.clock.nowMs();
     this.offer(transfer, file);
   }
 
   private produce(transfer: Transfer): void {
-    if (this.producingPath !== undefined) return;
+    if (this.making !== undefined) return;
     const partial = typeof transfer.image === 'function' ? transfer.image : undefined;
     const captured = this.ports.capture(partial);
     if (captured === undefined) return;
@@ -233,10 +246,13 @@ export class SnapshotSender {
       return;
     }
     if (this.file?.path === path) this.file = undefined;
-    this.producingPath = path;
+    const id = { incarnation: this.ports.incarnation, number: this.nextNumber++ };
+    const file = { id, path, meta, sizeBytes: GROWING };
+    const isWanted = (): boolean =>
+      this.transfers.get(transfer.to) === transfer && meta.index >= transfer.atLeast;
     const startedMs = this.ports.clock.nowMs();
-    new SnapshotProduction(this.ports, image, meta, (result, written) => {
-      this.producingPath = undefined;
+    const production = new SnapshotProduction(this.ports, image, meta, (result, written) => {
+      this.making = undefined;
       if (this.stopped) return;
       switch (result.kind) {
         case 'disk':
@@ -246,11 +262,9 @@ export class SnapshotSender {
           this.ports.failed({ kind: 'failed', path: `snapshot at ${meta.index}`, detail: result.detail });
           return;
         case 'sealed': {
-          const id = { incarnation: this.ports.incarnation, number: this.nextNumber++ };
-          const file = { id, path, meta, sizeBytes: written.bytes };
+          file.sizeBytes = written.bytes;
           if (partial === undefined) this.file = file;
-          else if (this.transfers.get(transfer.to) === transfer && meta.index >= transfer.atLeast)
-            this.assign(transfer, file);
+          if (isWanted()) this.assign(transfer, file);
           const milliseconds = this.ports.clock.nowMs() - startedMs;
           this.ports.produced(meta.index, { ...written, milliseconds, syncMs: result.syncMs });
           this.assignFiles();
@@ -258,6 +272,13 @@ export class SnapshotSender {
         }
       }
     });
+    this.making = { file, production };
+    // A large file is sent while it is made.
+    production.onGrowth = () => {
+      if (!isWanted() || production.readableBytes <= SNAPSHOT_MESSAGE_BYTES) return;
+      if (transfer.file === undefined) this.assign(transfer, file);
+      else this.sendChunks(transfer, file);
+    };
   }
 
   private offer(transfer: Transfer, file: SnapshotFile): void {
@@ -268,18 +289,40 @@ export class SnapshotSender {
   }
 
   private sendChunks(transfer: Transfer, file: SnapshotFile): void {
-    if (this.ports.disk.size(file.path) !== file.sizeBytes) {
+    if (transfer.isPlanned) return;
+    transfer.isPlanned = true;
+    deferBulk(this.ports.clock, () => {
+      transfer.isPlanned = false;
+      if (this.transfers.get(transfer.to) !== transfer || !transfer.accepted) return;
+      try {
+        this.sendChunk(transfer, file);
+      } catch (error) {
+        if (!(error instanceof DiskFailure)) throw error;
+        this.ports.failed(error.diskError);
+      }
+    });
+  }
+
+  private sendChunk(transfer: Transfer, file: SnapshotFile): void {
+    const offset = transfer.sent;
+    if (offset >= file.sizeBytes || offset - transfer.acknowledged >= SNAPSHOT_WINDOW_BYTES) return;
+    const production = this.making?.file === file ? this.making.production : undefined;
+    if (production !== undefined && offset + SNAPSHOT_MESSAGE_BYTES > production.readableBytes) return;
+    const { path } = production ?? file;
+    if ((this.ports.disk.size(path) ?? 0) < (production?.readableBytes ?? file.sizeBytes)) {
       // The file was cut or deleted. The next transfer makes another.
       if (this.file === file) this.file = undefined;
       this.finish(transfer, NO_INDEX);
       return;
     }
-    while (transfer.sent < file.sizeBytes && transfer.sent - transfer.acknowledged < SNAPSHOT_WINDOW_BYTES) {
-      const offset = transfer.sent;
-      const bytes = this.ports.disk.read(file.path, offset, SNAPSHOT_MESSAGE_BYTES);
-      transfer.sent += bytes.length;
-      this.ports.send(transfer.to, { kind: 'chunk', file: file.id, offset, bytes });
-    }
+    const bytes = this.ports.disk.read(
+      path,
+      offset,
+      Math.min(SNAPSHOT_MESSAGE_BYTES, file.sizeBytes - offset),
+    );
+    transfer.sent += bytes.length;
+    this.ports.send(transfer.to, { kind: 'chunk', file: file.id, offset, bytes });
+    this.sendChunks(transfer, file);
   }
 
   private finish(transfer: Transfer, index: LogIndex): void {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { crc32c } from '../../src/checksum/crc32c.ts';
+import { crc32c, joinCrc32c } from '../../src/checksum/crc32c.ts';
 
 /** From RFC 3720 appendix B.4, and the usual check value of the nine digits. */
 const VECTORS: readonly { readonly name: string; readonly bytes: Uint8Array; readonly sum: number }[] = [
@@ -39,5 +39,17 @@ test('the table version equals the definition, at every alignment and in pieces'
       assert.equal(crc32c(bytes, from, bytes.length, crc32c(bytes, 0, from)), bitByBit(bytes));
     }),
     { seed: 1, numRuns: 500 },
+  );
+});
+
+test('the checksums of two runs give that of both together', () => {
+  const run = fc.uint8Array({ maxLength: 3_000, size: 'max' });
+  fc.assert(
+    fc.property(
+      run,
+      run,
+      (one, other) =>
+        joinCrc32c(crc32c(one), crc32c(other), other.length) === crc32c(Buffer.concat([one, other])),
+    ),
   );
 });

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ProtocolName } from '../../src/core/core.ts';
 import type { PartialImages } from '../../src/core/ports.ts';
-import { decodeSnapshotMessage } from '../../src/replica/snapshot-messages.ts';
+import { decodeSnapshotMessage, GROWING } from '../../src/replica/snapshot-messages.ts';
 import { Cluster, type Member } from './cluster-harness.ts';
 import { ToyMachine } from './toy-machine.ts';
 
@@ -121,6 +121,43 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assertSameState(laggard, leader);
     assert(chunks > 6, `the state takes several chunks: ${chunks}`);
     assert.equal(offsets.filter((offset) => offset === 0).length, 1, 'the first chunk was sent once');
+  });
+
+  for (const lost of ['no', 'the early', 'the second'] as const)
+    test(`${protocol}: a large file is sent while it is made, and arrives if ${lost} offer is lost`, () => {
+      const { cluster, leader, laggard } = laggingCluster(protocol, 'x'.repeat(30_000));
+      const sizes: number[] = [];
+      let earlyChunks = 0;
+      cluster.loses = (_from, _to, lane, bytes) => {
+        const message = lane === 'snapshot' ? decodeSnapshotMessage(bytes) : undefined;
+        if (message?.kind === 'chunk' && !kinds(leader).includes('snapshotWritten')) earlyChunks++;
+        return (
+          message?.kind === 'offer' &&
+          sizes.push(message.sizeBytes) === ['no', 'the early', 'the second'].indexOf(lost)
+        );
+      };
+      cluster.start(laggard);
+      cluster.tick(40);
+      assertSameState(laggard, leader);
+      assert.deepEqual([sizes.lastIndexOf(GROWING), earlyChunks > 0], [0, lost !== 'the early']);
+      assert.equal(kinds(leader).filter((kind) => kind === 'snapshotSent').length, 1);
+    });
+
+  test(`${protocol}: the log after a snapshot is kept while the snapshot is made`, () => {
+    const { cluster, leader, laggard } = laggingCluster(protocol);
+    const capture = leader.machine.capture.bind(leader.machine);
+    const wakers: (() => void)[] = [];
+    let isSlow = true;
+    leader.machine.capture = () =>
+      Object.assign(capture(), { waits: (wake: () => void) => isSlow && wakers.push(wake) > 0 });
+    cluster.start(laggard);
+    cluster.tick(10);
+    run(cluster, 101, 200);
+    isSlow = false;
+    wakers.at(-1)!();
+    cluster.tick(20);
+    assertSameState(laggard, leader);
+    assert.equal(kinds(leader).filter((kind) => kind === 'snapshotWritten').length, 1);
   });
 
   for (const harm of ['flipped', 'cut', 'deleted'] as const)

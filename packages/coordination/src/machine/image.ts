@@ -18,6 +18,8 @@ import type { StateModules } from './registry.ts';
 const FORMAT_VERSION = 1;
 const MORE = 1;
 const END = 0;
+/** The last row of a piece usually fits too. */
+const PIECE_ROOM_BYTES = IMAGE_PIECE_BYTES + 8 * 1024;
 
 /**
  * The tables of the first release. An image always has a section for each of them. Other tables have one only if they
@@ -49,19 +51,19 @@ export class ViewImage implements StateImage {
 }
 
 function* pieces(view: BackendView, modules: StateModules): Generator<Uint8Array> {
-  let writer = new ByteWriter(IMAGE_PIECE_BYTES);
+  let writer = new ByteWriter(PIECE_ROOM_BYTES);
   writer.u8(FORMAT_VERSION);
   for (const table of modules.tables.keys()) {
     if (!FIRST_TABLES.has(table) && isEmpty(view, table)) continue;
     writer.u8(MORE);
     writer.u8(table);
-    for (const row of view.scan(table, {})) {
+    for (const row of view.scan(table, { borrowed: true })) {
       writer.u8(MORE);
       writer.bytes(row.key);
       writer.bytes(row.value);
       if (writer.length < IMAGE_PIECE_BYTES) continue;
       yield writer.finish();
-      writer = new ByteWriter(IMAGE_PIECE_BYTES);
+      writer = new ByteWriter(PIECE_ROOM_BYTES);
     }
     writer.u8(END);
   }

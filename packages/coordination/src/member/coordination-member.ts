@@ -469,7 +469,7 @@ export class CoordinationMember implements OutputReceivers {
       store: backend,
       space,
       admitToDisk: this.parts.admitToDisk,
-      reclaim: (done) => this.upkeep.reclaim(done),
+      reclaim: (done, isPatient) => this.upkeep.reclaim(done, isPatient),
       nowMs: this.nowMs,
       measurements: this.measurements,
       commandBytesMax,

@@ -1,5 +1,5 @@
 /** Background work of a member: commits the state, writes the rows of large deletions, and removes compacted rows. */
-import type { Clock } from '@synod/consensus';
+import { type Clock, deferBulk } from '@synod/consensus/core/ports.ts';
 import type { Backend } from '../backend/backend.ts';
 import { COMMIT_BYTES, SWEEP_HELD_AT_COMMITS } from '../limits.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
@@ -8,6 +8,8 @@ import type { MemberPaces } from './paces.ts';
 
 /** The rows of a large deletion go to the disk in pieces of this share of a commit. Passing a piece to the store holds the thread. */
 const WRITTEN_AHEAD_SHARE = 1 / 4;
+/** Beside clients, a sweep commits at this share. Its rows lie scattered, so the journal would wait long behind a larger commit. */
+const SWEPT_SHARE = 1 / 16;
 
 export interface UpkeepParts {
   readonly machine: Pick<
@@ -44,10 +46,13 @@ export class Upkeep {
   private sweeping = false;
   /** The current sweep waits for a commit. */
   private isSweepHeld = false;
+  /** The machine's counts when the last commit began. */
+  private tallyAtCommit = { puts: 0, rowsCompacted: 0 };
   /** When the first step of the current sweep began. */
   private sweepStartedMs = 0;
   /** Called once all compacted rows are removed and that is committed. */
   private reclaiming: (() => void)[] = [];
+  private isUrgent = false;
   private stopped = false;
 
   constructor(parts: UpkeepParts) {
@@ -74,9 +79,10 @@ export class Upkeep {
 
   /**
    * Removes all rows compacted so far and commits that. `done` is called once it is durable, and never after a failed
-   * commit or `stop`.
+   * commit or `stop`. The sweep stops yielding to clients, unless the caller is patient.
    */
-  reclaim(done: () => void): void {
+  reclaim(done: () => void, isPatient = false): void {
+    this.isUrgent ||= !isPatient;
     this.reclaiming.push(done);
     this.beginSweep();
     this.commitReclaimed();
@@ -124,7 +130,7 @@ export class Upkeep {
   }
 
   private sweep(): void {
-    const { machine, backend, clock, paces, measurements } = this.parts;
+    const { machine, clock, paces, measurements } = this.parts;
     const startedMs = clock.nowMs();
     const { compactions } = machine.tally;
     this.sweeping = !this.stopped && machine.sweep(paces.sweepRowsATurn);
@@ -136,21 +142,33 @@ export class Upkeep {
       if (isCompacted) measurements.compacted(endedMs - this.sweepStartedMs);
       if (isCompacted) this.sweepStartedMs = endedMs;
     }
-    this.isSweepHeld = this.sweeping && backend.pendingRows >= SWEEP_HELD_AT_COMMITS * paces.commitRows;
-    if (this.isSweepHeld) return;
-    if (this.sweeping) this.sweepLater();
-    else this.commitReclaimed();
+    this.isSweepHeld = this.sweeping && this.hasSweptEnough;
+    if (!this.sweeping) this.commitReclaimed();
+    else if (!this.isSweepHeld) this.sweepLater();
+    else if (!this.committing) this.commit(() => {});
+  }
+
+  /** A commit takes two more rows for each put, so that a sweep outruns the clients. */
+  private get hasSweptEnough(): boolean {
+    const { machine, backend, clock, paces } = this.parts;
+    if (backend.pendingRows >= SWEEP_HELD_AT_COMMITS * paces.commitRows) return true;
+    const swept = machine.tally.rowsCompacted - this.tallyAtCommit.rowsCompacted;
+    const puts = machine.tally.puts - this.tallyAtCommit.puts;
+    return !this.isUrgent && clock.isQuiet?.() !== true && swept >= SWEPT_SHARE * paces.commitRows + 2 * puts;
   }
 
   private sweepLater(): void {
     const { machine, clock } = this.parts;
-    clock.defer(() => machine.whenSettled(() => this.sweep()));
+    const step = (): void => machine.whenSettled(() => this.sweep());
+    if (this.isUrgent) clock.defer(step);
+    else deferBulk(clock, step);
   }
 
   private commitReclaimed(): void {
     if (this.reclaiming.length === 0 || this.sweeping || this.committing || this.stopped) return;
     const waiting = this.reclaiming;
     this.reclaiming = [];
+    this.isUrgent = false;
     this.commit(() => {
       for (const done of waiting) done();
     });
@@ -171,6 +189,7 @@ export class Upkeep {
       clock.defer(() => this.stopped || this.commit(done, left, left < leftBefore ? steps : steps + 1));
       return;
     }
+    this.tallyAtCommit = { ...machine.tally };
     machine.persist((error) => {
       this.committing = undefined;
       this.lastCommitMs = clock.nowMs();

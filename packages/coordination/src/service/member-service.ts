@@ -94,7 +94,7 @@ export interface MemberServiceParts {
   readonly space: Pick<SpaceGuard, 'admits' | 'afterAlarm' | 'storeBytesMax'>;
   readonly admitToDisk?: DiskAdmission | undefined;
   /** Removes all compacted rows, and calls back once that is durable. */
-  readonly reclaim: (done: () => void) => void;
+  readonly reclaim: (done: () => void, isPatient?: boolean) => void;
   readonly nowMs: () => number;
   readonly measurements: MemberMeasurements;
   /** An encoded command list may be no larger. */
@@ -440,8 +440,8 @@ export class MemberService implements CoordinationService {
       .map(({ id }) => id);
   }
 
-  reclaim(done: () => void): void {
-    this.parts.reclaim(done);
+  reclaim(done: () => void, isPatient?: boolean): void {
+    this.parts.reclaim(done, isPatient);
   }
 
   defragment(completion: Completion<Defragmented | DefragmentFailed>): void {

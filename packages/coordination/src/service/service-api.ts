@@ -403,7 +403,7 @@ export interface CoordinationService {
   /** The ids of the members that answer this leader and take its entries. Empty at other members. */
   followers(): readonly string[];
   /** Removes all compacted rows from this member's store, and calls back once that is durable. */
-  reclaim(done: () => void): void;
+  reclaim(done: () => void, isPatient?: boolean): void;
   /** Returns unused space of this member's store to the disk. Reads and writes go on. */
   defragment(completion: Completion<Defragmented | DefragmentFailed>): void;
   /**

@@ -134,6 +134,56 @@ test('a sweep pauses while many removed rows are not committed', () => {
   assert.equal(world.steps, 20);
 });
 
+test('a sweep makes small commits beside clients, and larger ones if they write much, are gone or wait for it', () => {
+  const rowsOfFirstCommit = (isQuiet: boolean, puts: number, isPatient = true): number => {
+    const tally = new KeyspaceTally();
+    const jobs: (() => void)[] = [];
+    let committed = 0;
+    tally.puts = puts;
+    new Upkeep({
+      machine: {
+        appliedIndex: logIndex(7),
+        durableIndex: logIndex(7),
+        whenSettled: (job) => job(),
+        deferRows() {},
+        writeRows: () => false,
+        prepareCommit: () => 0,
+        persist() {
+          committed = tally.rowsCompacted;
+        },
+        sweep: () => ++tally.rowsCompacted < 1_000,
+        tally,
+      },
+      backend: {
+        pendingBytes: 0,
+        get pendingRows() {
+          return tally.rowsCompacted;
+        },
+      },
+      clock: {
+        nowMs: () => 0,
+        defer: (job) => assert.ok(!isPatient && jobs.push(job)),
+        deferBulk: (job) => assert.ok(isPatient && jobs.push(job)),
+        isQuiet: () => isQuiet,
+      },
+      paces: { commitRows: 160, commitIntervalMs: 1_000, deletedRowsATurn: 1, sweepRowsATurn: 1 },
+      failed: (error) => assert.fail(error),
+      measurements: NOTHING_MEASURED,
+    }).reclaim(() => {}, isPatient);
+    while (jobs.length > 0) jobs.shift()!();
+    return committed;
+  };
+  assert.deepEqual(
+    [
+      rowsOfFirstCommit(false, 0),
+      rowsOfFirstCommit(false, 50),
+      rowsOfFirstCommit(true, 0),
+      rowsOfFirstCommit(false, 0, false),
+    ],
+    [10, 110, 640, 640],
+  );
+});
+
 test('the time of each sweep step and of the whole compaction is measured', () => {
   const tally = new KeyspaceTally();
   const told: string[] = [];

@@ -119,7 +119,7 @@ test('a running member gives up half of its reserve on a full disk, and makes it
   };
   const sizes: number[] = [];
   for (const free of [50, 50, 50, 0, 0, 0, 11, 50]) sizes.push(await after(free));
-  assert.deepEqual(sizes, [2, 4, 4, 4, 2, 2, 2, 4]);
+  assert.deepEqual(sizes, [4, 4, 4, 4, 2, 2, 2, 4]);
   releaseReserveIfFull(directory);
   assert.ok(existsSync(join(directory, RESERVE_FILE)), 'a start with room keeps it');
 });

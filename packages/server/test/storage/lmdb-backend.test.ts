@@ -180,3 +180,20 @@ test('more stores than may write at once all commit, also those that are closed 
   await Promise.all(backends.map((backend) => backend.close()));
   assert.deepEqual(await Promise.all(commits), Array(12).fill(undefined));
 });
+
+test('a scan that borrows its rows may pause after each, while others read', async () => {
+  const { backend, dispose } = subjectIn(mkdtempSync(join(tmpdir(), 'synod-lmdb-')));
+  const put = (byte: number) => backend.put(TABLE.leases, Uint8Array.of(byte), Uint8Array.of(byte));
+  for (const byte of [2, 4, 6]) put(byte);
+  await new Promise((resolve) => backend.commit(resolve));
+  for (const byte of [1, 3]) put(byte);
+  const view = backend.view();
+  const rows: string[] = [];
+  for (const { key, value } of view.scan(TABLE.leases, { borrowed: true })) {
+    rows.push(`${key}${value}`);
+    backend.get(TABLE.leases, Uint8Array.of(6));
+  }
+  view.close();
+  await dispose();
+  assert.deepEqual(rows, ['11', '22', '33', '44', '66']);
+});

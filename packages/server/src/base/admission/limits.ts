@@ -4,6 +4,12 @@
 export const TURN_MS = 10;
 /** The same while several clients are active, unless all of them are busy. A write takes about six turns, so short turns keep it fast. */
 export const SHARED_TURN_MS = 1;
+/** A thread is quiet if it has served no client for this long. */
+export const QUIET_AFTER_MS = 20;
+/** Bulk work then takes this much of every turn. */
+export const BULK_TURN_MS = 2;
+/** Otherwise bulk work gets this share of the thread's time. */
+export const BULK_SHARE = 1 / 5;
 /** Node accepts one connection in a turn. For each millisecond of a turn's budget, so many turns in a row may do only that. */
 export const ACCEPTING_TURNS_A_MS = 8;
 /** The event loop reads or writes about so many bytes in a millisecond. It does that outside of jobs. */

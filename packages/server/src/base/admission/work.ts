@@ -5,6 +5,7 @@ import type { ByteBudget, ByteHolding, LimitedWait } from './byte-budget.ts';
 import type { LaneClient, Lanes, RequestKind, RequestLane, RequestOrigin } from './lanes.ts';
 import { LONG_WAIT_MS, OPERATION_WEIGHT, REQUEST_BYTES, SMALL_BYTES, TRANSFER_BYTES_A_MS } from './limits.ts';
 import type { AnswerPlan, AnswerReader, Build, LongAnswer, LongAnswers } from './long-answers.ts';
+import { SPARE_TIME } from './spare-time.ts';
 import type { TurnClock, Turns } from './turns.ts';
 import { BUSY, CLIENT_GONE, WorkRefusal } from './work-refusal.ts';
 import type { WindowedWrite, WriteWindows } from './write-windows.ts';
@@ -292,6 +293,8 @@ export class Work {
   end(): void {
     if (this.isOver) return;
     this.isOver = true;
+    // The steps of a backup are urgent, as are all commands of an operator.
+    if (!this.isUrgent) SPARE_TIME.noteDemand();
     const { clients, turnEndedMs } = this.parts.turns;
     const { operations } = this;
     const client = this.knownLane?.client;

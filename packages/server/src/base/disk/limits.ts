@@ -19,6 +19,8 @@ export const WRITE_AMPLIFICATION = 3;
 export const RESERVE_BYTES_MAX = 64 * MIB;
 /** A start has the disk to itself for this long, before the reserve is written. */
 export const RESERVE_DELAY_MS = 5_000;
+/** The reserve grows by this much between two measurements. */
+export const RESERVE_STEP_BYTES = 16 * MIB;
 
 /** With more room than this above every floor, a member measures at the idle interval. With less, at every tick. */
 export const AMPLE_BYTES = 4096 * MIB;

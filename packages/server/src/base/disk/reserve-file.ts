@@ -6,7 +6,8 @@ import { randomFillSync } from 'node:crypto';
 import { rmSync, statSync } from 'node:fs';
 import { open, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import { MIB, RESERVE_BYTES_MAX } from './limits.ts';
+import { SPARE_TIME } from '../admission/spare-time.ts';
+import { MIB, RESERVE_BYTES_MAX, RESERVE_STEP_BYTES } from './limits.ts';
 import { UncachedWriter } from './uncached-writer.ts';
 import { spaceNow } from './volume-space.ts';
 
@@ -56,20 +57,19 @@ export class ReserveFile {
     return false;
   }
 
-  /** Adds one piece, so that no sync of a journal waits long. The bytes are random, because file systems compress zeros. */
+  /** Each piece is synced, so that no sync of a journal waits long. The bytes are random, because file systems compress zeros. */
   private async grow(sizeBytes: number, wantedBytes: number): Promise<void> {
-    this.growth ??= { piece: new Uint8Array(2 * MIB), writer: new UncachedWriter() };
+    const endBytes = Math.min(wantedBytes, sizeBytes + RESERVE_STEP_BYTES);
+    this.growth ??= { piece: new Uint8Array(MIB), writer: new UncachedWriter() };
     const { piece, writer } = this.growth;
     this.sizeBytes = undefined;
     const file = await open(this.path, 'a', 0o600);
     try {
-      await writer.write(
-        file,
-        this.path,
-        randomFillSync(piece.subarray(0, wantedBytes - sizeBytes)),
-        sizeBytes,
-      );
-      await file.datasync();
+      for (let offset = sizeBytes; offset < endBytes; offset += piece.length) {
+        await SPARE_TIME.turn();
+        await writer.write(file, this.path, randomFillSync(piece.subarray(0, endBytes - offset)), offset);
+        await file.datasync();
+      }
     } finally {
       await file.close();
     }

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { AssertionFailure, type Clock } from '@synod/consensus';
 import type { ControlRuntime } from '@synod/coordination/control/ports.ts';
 import { atTurnEnd } from '@synod/network/timers/turn-end.ts';
+import { SPARE_TIME } from '../admission/spare-time.ts';
 
 export const NODE_RUNTIME: ControlRuntime = {
   nowMs: () => performance.now(),
@@ -28,4 +29,6 @@ function crash(error: unknown): void {
 export const CLOCK: Clock = {
   nowMs: () => performance.now(),
   defer: atTurnEnd,
+  deferBulk: (step) => SPARE_TIME.later(step),
+  isQuiet: () => SPARE_TIME.isQuiet(),
 };

@@ -8,7 +8,7 @@ import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { latin1Decode, useLatin1Decoder } from '@synod/consensus';
 import { type BackendReader, type Row, type ScanOptions, TABLE, type Table } from '@synod/coordination';
-import { open, type RootDatabase } from 'lmdb';
+import { open, type RootDatabase, TransactionFlags } from 'lmdb';
 import { spaceNow } from '../../base/disk/volume-space.ts';
 import { type OverlayWrite, REMOVED } from './overlay.ts';
 import { allowsSum, encodeSum, rowSum, SUM_KEY, SUM_TABLE } from './store-sum.ts';
@@ -31,8 +31,12 @@ const FULL_DISK_FREE_BYTES_MAX = 16 * 1024 * 1024;
 const FILL_ROWS = 10_000;
 const FILL_BYTES = 4 * 1024 * 1024;
 
-/** Old rows that are read for the checksum in one turn of the event loop. That takes about 5 ms. */
-const LOOKUPS_A_TURN = 4_096;
+/** A replacement is synced in the background. If the disk lags by this much, the thread waits for it. */
+const FILL_UNSYNCED_BYTES_MAX = 32 * 1024 * 1024;
+
+/** Old rows are read for the checksum in slices. A slice is as long as the pause before it, within these bounds. */
+const LOOKUP_SLICE_MS = { least: 0.5, most: 10 };
+const LOOKUPS_A_CLOCK_READ = 32;
 
 /**
  * macOS lets a process hold ten locks of LMDB (kern.sysv.semume), and a transaction that is refused its lock never ends. The other
@@ -75,9 +79,13 @@ export class LmdbEnvironment implements BackendReader {
   /** Open as long as the environment, to sync the file whatever its current name is. */
   private readonly descriptor: number;
   /** Rows of a replacement that are not part of a transaction yet. */
-  private filling: { readonly key: Uint8Array; readonly value: Uint8Array }[] = [];
-  /** Bytes of their keys and values. */
+  private filling: { readonly table: Table; readonly key: string; readonly value: Uint8Array }[] = [];
+  /** Holds their values, and is used again for the next transaction. */
+  private fillingValues: Uint8Array | undefined;
+  /** Bytes of their values. */
   private fillingBytes = 0;
+  private unsyncedBytes = 0;
+  private isSyncingFill = false;
   /** Readers of older trees. LMDB must not be closed while there are any. */
   private openReads = 0;
   /** Called when the last reader ends, while a close waits for it. */
@@ -138,9 +146,17 @@ export class LmdbEnvironment implements BackendReader {
 
   /** Adds a row to a store that is not in use yet. Durable only after `syncNow`. */
   fill(table: Table, key: Uint8Array, value: Uint8Array): void {
-    this.filling.push({ key: prefixed(table, key), value: value.slice() });
-    this.fillingBytes += key.length + value.length;
-    if (this.filling.length >= FILL_ROWS || this.fillingBytes >= FILL_BYTES) this.writeFilling();
+    if (this.filling.length >= FILL_ROWS || this.fillingBytes + value.length > FILL_BYTES) {
+      this.writeFilling();
+      this.syncFill();
+    }
+    if (this.fillingValues === undefined || value.length > this.fillingValues.length)
+      this.fillingValues = new Uint8Array(Math.max(FILL_BYTES, value.length));
+    const copy = this.fillingValues.subarray(this.fillingBytes, this.fillingBytes + value.length);
+    copy.set(value);
+    this.filling.push({ table, key: latin1Decode(key), value: copy });
+    this.fillingBytes += value.length;
+    this.unsyncedBytes += key.length + value.length;
   }
 
   /** Makes the rows count as correct from the next transaction on. */
@@ -150,6 +166,7 @@ export class LmdbEnvironment implements BackendReader {
 
   syncNow(): void {
     this.writeFilling();
+    this.fillingValues = undefined;
     fsyncSync(this.descriptor);
   }
 
@@ -261,18 +278,35 @@ export class LmdbEnvironment implements BackendReader {
 
   /** Each key may come only once, because reads do not see the running transaction. */
   private async subtractOldRows(writes: Iterable<OverlayWrite>): Promise<OverlayWrite[]> {
-    // Most rows are new revisions, which need no lookup.
-    const [last] = this.scan(TABLE.revisions, { reverse: true, limit: 1 });
-    const newAfter = last && latin1Decode(last.key);
+    const isNew = this.newRowTest();
     const rows: OverlayWrite[] = [];
     let lookups = 0;
+    let sliceEndMs = performance.now() + LOOKUP_SLICE_MS.least;
     for (const row of writes) {
       rows.push(row);
-      if (row.table === TABLE.revisions && (newAfter === undefined || row.key > newAfter)) continue;
+      if (isNew(row.table, row.key)) continue;
       this.subtractRow(borrowedKey(row.table, row.key));
-      if (++lookups % LOOKUPS_A_TURN === 0) await nextTurn();
+      if (++lookups % LOOKUPS_A_CLOCK_READ > 0 || performance.now() < sliceEndMs) continue;
+      const pausedMs = performance.now();
+      await nextTurn();
+      const nowMs = performance.now();
+      sliceEndMs = nowMs + Math.min(LOOKUP_SLICE_MS.most, Math.max(LOOKUP_SLICE_MS.least, nowMs - pausedMs));
     }
     return rows;
+  }
+
+  /** Most rows come after all others of their table, and so need no lookup. The test is for the rows of one transaction. */
+  private newRowTest(): (table: Table, key: string) => boolean {
+    const lastKeys: string[] = [];
+    return (table, key) => {
+      if (lastKeys[table] === undefined) {
+        const [last] = this.scan(table, { reverse: true, limit: 1 });
+        lastKeys[table] = latin1Decode(last?.key ?? NO_BYTES);
+      }
+      if (key <= lastKeys[table]) return false;
+      lastKeys[table] = key;
+      return true;
+    };
   }
 
   /** This must not pause. While a transaction of the binding is open across turns, views see its rows, and the process cannot exit. */
@@ -304,16 +338,37 @@ export class LmdbEnvironment implements BackendReader {
     const rows = this.filling;
     this.filling = [];
     this.fillingBytes = 0;
-    this.database.transactionSync(() => {
-      let hasSum = this.database.doesExist(SUM_KEY);
-      for (const { key, value } of rows) {
-        this.subtractRow(key);
-        this.sum = (this.sum + rowSum(key, value)) >>> 0;
-        hasSum ||= key[0] === TABLE.meta && allowsSum(value);
-        this.database.putSync(key, value);
-      }
-      if (hasSum) this.database.putSync(SUM_KEY, encodeSum(this.sum));
-    });
+    const isNew = this.newRowTest();
+    const { ABORTABLE, SYNCHRONOUS_COMMIT, NO_SYNC_FLUSH } = TransactionFlags;
+    this.database.transactionSync(
+      () => {
+        let hasSum = this.database.doesExist(SUM_KEY);
+        for (const { table, key, value } of rows) {
+          const bytes = borrowedKey(table, key);
+          if (!isNew(table, key)) this.subtractRow(bytes);
+          this.sum = (this.sum + rowSum(bytes, value)) >>> 0;
+          hasSum ||= table === TABLE.meta && allowsSum(value);
+          this.database.putSync(bytes, value);
+        }
+        if (hasSum) this.database.putSync(SUM_KEY, encodeSum(this.sum));
+      },
+      ABORTABLE | SYNCHRONOUS_COMMIT | NO_SYNC_FLUSH,
+    );
+  }
+
+  /** Leaves little for `syncNow`. The background has a descriptor of its own, so `syncNow` still gets every error of the disk. */
+  private syncFill(): void {
+    if (this.isSyncingFill && this.unsyncedBytes < FILL_UNSYNCED_BYTES_MAX) return;
+    this.unsyncedBytes = 0;
+    if (this.isSyncingFill) fsyncSync(this.descriptor);
+    else {
+      this.isSyncingFill = true;
+      void syncFile(this.path)
+        .catch(ended)
+        .then(() => {
+          this.isSyncingFill = false;
+        });
+    }
   }
 }
 

@@ -13,11 +13,14 @@ export function* mergedScan(
   let given = 0;
   const newest = mergeOverlays(overlays, options.reverse === true);
   let overlay = newest.next();
-  for (const row of file) {
+  for (const borrowed of file) {
+    let row = borrowed;
     const fileKey = overlay.done ? '' : latin1Decode(row.key);
     while (!overlay.done && isBefore(overlay.value.key, fileKey, options.reverse === true)) {
       if (overlay.value.value !== REMOVED) {
         if (given++ >= limit) return;
+        // The reader may pause here, and any other read overwrites a borrowed row.
+        if (row === borrowed) row = { key: row.key.slice(), value: row.value.slice() };
         yield { key: latin1Encode(overlay.value.key), value: overlay.value.value };
       }
       overlay = newest.next();

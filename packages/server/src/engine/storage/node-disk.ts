@@ -5,6 +5,8 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type Disk, type DiskCallback, DiskFailure, lengthOfAll } from '@synod/consensus';
+import { syncPath } from '@synod/network/files/durable-files.ts';
+import { SPARE_TIME } from '../../base/admission/spare-time.ts';
 import { toDiskError } from './disk-error.ts';
 
 /** Zeros are synced after this many, so that no other sync has to wait for all of them. */
@@ -37,6 +39,7 @@ export class NodeDisk implements Disk {
   private readonly descriptors = new Map<string, number>();
   private readonly queues = new Map<string, PathQueue>();
   private writesDirectlyFromMs = 0;
+  private begunSync = Promise.resolve();
 
   /**
    * `root` must exist; see lockDataDirectory.
@@ -73,7 +76,7 @@ export class NodeDisk implements Disk {
     return this.guard(path, () => {
       const descriptor = fs.openSync(this.absolute(path), 'r');
       try {
-        const bytes = new Uint8Array(length);
+        const bytes = new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
         let filled = 0;
         while (filled < length) {
           const count = fs.readSync(descriptor, bytes, filled, length - filled, offset + filled);
@@ -115,6 +118,7 @@ export class NodeDisk implements Disk {
   }
 
   writeDurably(path: string, offset: number, chunks: readonly Uint8Array[], done: DiskCallback): void {
+    SPARE_TIME.noteDemand();
     this.enqueue(path, done, (finish) => {
       this.withDescriptor(path, finish, (descriptor) => {
         const startedMs = performance.now();
@@ -139,6 +143,15 @@ export class NodeDisk implements Disk {
   sync(path: string, done: DiskCallback): void {
     this.enqueue(path, done, (finish) => {
       this.withDescriptor(path, finish, (descriptor) => fs.fdatasync(descriptor, finish));
+    });
+  }
+
+  /** Waits only for the sync that began before. It has a descriptor of its own, so `sync` still gets every error. */
+  beginSync(path: string, done: DiskCallback): void {
+    this.enqueue(path, done, async (finish) => {
+      await this.begunSync;
+      this.begunSync = syncPath(this.absolute(path)).catch(() => {});
+      process.nextTick(finish, null);
     });
   }
 

@@ -18,7 +18,7 @@ export const LANE_QUEUE_BYTES_MAX: Readonly<Record<Lane, number>> = {
   forward: 32 * 1024 * 1024,
   feed: 8 * 1024 * 1024,
   call: 8 * 1024 * 1024,
-  snapshot: 8 * 1024 * 1024,
+  snapshot: 32 * 1024 * 1024,
 };
 
 /** A ping follows this many bytes at once, without waiting for its interval. */

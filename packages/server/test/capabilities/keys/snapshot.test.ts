@@ -103,3 +103,13 @@ test('a client that disconnects, and a member with too many open backups', async
   while (call.status === undefined) await turn();
   assert.match(String(call.status), /too many requests/);
 });
+
+test('a backup that the member closes meanwhile gets no digest', async () => {
+  const setup = setUp();
+  const backup = new FakeBackup([]);
+  backup.close();
+  setup.service.backups.push(backup);
+  const { call } = begin(setup);
+  while (call.status === undefined) await turn();
+  assert.deepEqual([call.status === 'OK', call.messages.length], [false, 1]);
+});

@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MalformedBytes } from '@synod/consensus';
 import { blobPath, IDENTITY } from '@synod/coordination/files/blobs/blob-shelf.ts';
 import { identityText } from '@synod/coordination/files/blobs/keeper-life.ts';
@@ -10,12 +11,13 @@ import type { SizedBlob } from '@synod/coordination/files/blobs/keeper-ports.ts'
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
 import { RestoredLedger, restoredHolders } from '@synod/coordination/files/state/restored-ledger.ts';
 import { replaceFile, syncPath } from '@synod/network/files/durable-files.ts';
+import { awaitedLater } from '../../../base/runtime/awaited-later.ts';
 import type { RestoredPart, RestoreSite } from '../../../host/contract/backup.ts';
 import { BLOB_FORMAT, BLOB_HEAD_BYTES, BLOBS, decodeBlobHead } from './blob-record.ts';
 
 /** Small blobs are written and synced together, up to these limits. */
 const BATCH_FILES_MAX = 16;
-const BATCH_BYTES_MAX = 4 * 1024 * 1024;
+const BATCH_BYTES_MAX = 8 * 1024 * 1024;
 
 export async function restoreFiles(
   [store, blobs]: readonly RestoredPart[],
@@ -29,14 +31,24 @@ export async function restoreFiles(
   const directory = site.directoryOf(BLOBS);
   const folders = new Set<string>();
   const batch: (readonly [path: string, file: Uint8Array])[] = [];
-  for await (const [blob, data] of blobsIn(blobs.read())) {
-    if (!restoredHolders(blob, disks.length).includes(site.members.indexOf(site.self))) continue;
-    const path = join(directory, blobPath(blob));
-    if (!folders.has(dirname(path))) mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    folders.add(dirname(path));
-    batch.push([path, BLOB_FORMAT.encode(blob, data)]);
-    const bytes = batch.reduce((sum, [, file]) => sum + file.length, 0);
-    if (batch.length === BATCH_FILES_MAX || bytes >= BATCH_BYTES_MAX) await writeAll(batch.splice(0));
+  // One batch is written while the next is read.
+  let writing = Promise.resolve();
+  try {
+    for await (const [blob, data] of blobsIn(blobs.read())) {
+      if (!restoredHolders(blob, disks.length).includes(site.members.indexOf(site.self))) continue;
+      const path = join(directory, blobPath(blob));
+      if (!folders.has(dirname(path))) mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+      folders.add(dirname(path));
+      batch.push([path, BLOB_FORMAT.encode(blob, data)]);
+      const bytes = batch.reduce((sum, [, file]) => sum + file.length, 0);
+      // The writes need turns of this thread.
+      await nextTurn();
+      if (batch.length < BATCH_FILES_MAX && bytes < BATCH_BYTES_MAX) continue;
+      await writing;
+      writing = awaitedLater(writeAll(batch.splice(0)));
+    }
+  } finally {
+    await writing;
   }
   await writeAll(batch);
   for (const folder of folders) await syncPath(folder);

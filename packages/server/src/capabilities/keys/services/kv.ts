@@ -159,7 +159,7 @@ function compact(context: EtcdContext, call: UnaryCall, caller: Caller | undefin
   const answer = new CommandAnswer(context, call, work);
   const complete = (result: CommandResult | ServiceFailure): void => {
     if (result.kind === 'compacted' && request.physical)
-      context.service.reclaim(() => answer.complete(result));
+      context.service.reclaim(() => answer.complete(result), true);
     else answer.complete(result);
   };
   context.service.submit(

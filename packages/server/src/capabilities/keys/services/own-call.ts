@@ -82,8 +82,13 @@ function serve(
   call.onCancel = () => client.hangUp();
   answerWith(context, call, calls.call({ ...request, input, client }), {
     complete(output) {
-      OWN_CALL.response.encode(context.writer, { output: JSON.stringify(output) });
+      OWN_CALL.response.encode(context.writer, responseOf(output));
       call.respond(context.writer.finish());
     },
   });
+}
+
+function responseOf(output: { readonly bytes?: unknown }): { output: string; bytes?: Uint8Array } {
+  if (!(output?.bytes instanceof Uint8Array)) return { output: JSON.stringify(output) };
+  return { output: JSON.stringify({ ...output, bytes: undefined }), bytes: output.bytes };
 }

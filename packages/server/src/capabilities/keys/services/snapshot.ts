@@ -1,12 +1,12 @@
 /**
- * etcdserverpb.Maintenance/Snapshot: this member's whole state, as of one log entry, as a backup file. It is sent in pieces with
- * pauses in between, no faster than the client reads them, which spares memory and other clients.
+ * etcdserverpb.Maintenance/Snapshot: this member's whole state, as of one log entry, as a backup file. It is sent in spare time,
+ * and no faster than the client reads.
  */
 import { RPC } from '@synod/client/rpc.ts';
 import type { ServiceFailure, StateBackup } from '@synod/coordination/service/service-api.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
+import { SPARE_TIME } from '../../../base/admission/spare-time.ts';
 import type { BackupWriter } from '../../../services/backup/backup-format.ts';
-import { restAfterPieceMs } from '../../../services/backup/taking/limits.ts';
 import { type EtcdContext, skipMessage } from '../calls/etcd-context.ts';
 import type { StreamCall, StreamListener } from '../calls/rpc.ts';
 
@@ -25,7 +25,6 @@ class Snapshot implements StreamListener {
   private bytesSent = 0;
   /** The next piece is read when the client has read what was sent. */
   private waitsForRoom = false;
-  private timer: NodeJS.Timeout | undefined = undefined;
   /** Nothing may be sent any more. Monotonic. */
   private isOver = false;
 
@@ -65,22 +64,27 @@ class Snapshot implements StreamListener {
     const { index, revision } = backup;
     const { clusterId, memberId } = this.context.service;
     this.sendPiece(this.writer.begin({ index, revision, clusterId, memberId }), false);
-    setImmediate(() => this.sendNext());
+    this.sendLater();
+  }
+
+  private sendLater(): void {
+    SPARE_TIME.later(() => this.sendNext());
   }
 
   private sendNext(): void {
     if (this.isOver) return;
-    const begunMs = performance.now();
     const piece = this.backup!.next();
+    if (this.backup!.isClosed()) {
+      this.context.failWith(this, { kind: 'serviceFailure', code: 'stopped' });
+      return;
+    }
     if (piece === undefined) {
       this.sendPiece(this.writer.end(), true);
       this.end();
       this.call.finish();
       return;
     }
-    const hasRoom = this.sendPiece(this.writer.add(piece), false);
-    const restMs = restAfterPieceMs(performance.now() - begunMs);
-    if (hasRoom) this.timer = setTimeout(() => this.sendNext(), restMs);
+    if (this.sendPiece(this.writer.add(piece), false)) this.sendLater();
     else this.waitsForRoom = true;
   }
 
@@ -98,7 +102,6 @@ class Snapshot implements StreamListener {
 
   private end(): void {
     this.isOver = true;
-    clearTimeout(this.timer);
     this.backup?.close();
   }
 
@@ -116,7 +119,7 @@ class Snapshot implements StreamListener {
   onDrain(): void {
     if (!this.waitsForRoom) return;
     this.waitsForRoom = false;
-    this.sendNext();
+    this.sendLater();
   }
 
   onCancel(): void {

@@ -1,4 +1,4 @@
-/** How the writer of a backup gets the data from a member. All values are JSON. */
+/** How the writer of a backup gets the data from a member. */
 import type { PartHead } from '../../../host/contract/backup.ts';
 import type { KeptFree } from '../targets/backup-target.ts';
 import type { BackupSummary } from './manifest.ts';
@@ -12,8 +12,12 @@ export interface BackupActions {
   prepare(input: { readonly isAgain: boolean }): Promise<{ readonly isReady: boolean }>;
   /** Captures the cluster, at this member or at one that has all groups. */
   begin(input: { readonly allowsGaps: boolean }): Promise<BegunBackup>;
-  /** `skips`: the writer has the run that the last step announced. */
-  next(input: { readonly session: string; readonly skips: boolean }): Promise<FeedStep>;
+  /** `skips`: the writer has the run that the last step announced. `takesBinary`: the writer knows that kind of step. */
+  next(input: {
+    readonly session: string;
+    readonly skips: boolean;
+    readonly takesBinary?: boolean;
+  }): Promise<FeedStep>;
   renew(input: { readonly session: string }): Promise<object>;
   end(input: { readonly session: string }): Promise<object>;
   /** Tells the cluster of a backup that is in its target. */
@@ -33,6 +37,8 @@ export interface BegunBackup
 /** For each part its runs, each with its bytes, and then `partEnd`. */
 export type FeedStep =
   | { readonly kind: 'run'; readonly stamp?: string | undefined }
+  | { readonly kind: 'binary'; readonly bytes: Uint8Array }
+  /** The same for an earlier release, and through another member. */
   | { readonly kind: 'bytes'; readonly base64: string }
   /** With all gaps so far. */
   | { readonly kind: 'partEnd'; readonly gaps: readonly string[] };

@@ -1,7 +1,8 @@
 /** Takes one backup from a member into a repository. The command and the schedule both do it this way. */
-import { setTimeout as delay } from 'node:timers/promises';
+import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
+import { awaitedLater } from '../../../base/runtime/awaited-later.ts';
 import { BackupProblem } from '../backup-problem.ts';
-import { type BackupActions, type BegunBackup, SESSION_LEASE_MS } from './backup-feed.ts';
+import { type BackupActions, type BegunBackup, type FeedStep, SESSION_LEASE_MS } from './backup-feed.ts';
 import { Chunker } from './chunker.ts';
 import { KnownChunks } from './known-chunks.ts';
 import { LOCK_POLL_MS, RECIPE_PAGE_CHUNKS } from './limits.ts';
@@ -150,34 +151,38 @@ class PartCopier {
   }
 
   async copy(head: BegunBackup['parts'][number]): Promise<StoredPart> {
-    const { member, repository, interrupted } = this.order;
+    const { repository, interrupted } = this.order;
     const { known, packs } = this.stores;
     const bytesBefore = this.bytes;
     const chunker = new Chunker(head.chunkBytes);
     let stamp: string | undefined;
-    for (let skips = false; ; ) {
+    for (let next = this.ask(false); ; ) {
       interrupted.throwIfAborted();
       this.tell(head, this.bytes - bytesBefore);
-      const step = await member.next({ session: this.begun.session, skips });
-      skips = false;
-      const contents =
-        step.kind === 'bytes' ? chunker.add(Buffer.from(step.base64, 'base64')) : chunker.end();
+      const step = await next;
+      const nextStamp = step.kind === 'run' ? step.stamp && repository.seal.idOf(step.stamp) : undefined;
+      const skips = nextStamp !== undefined && known.runOf(nextStamp).next().done !== true;
+      // The member reads the next step meanwhile. The request leaves at the end of this turn.
+      if (step.kind !== 'partEnd') next = this.ask(skips);
+      await nextTurn();
+      const bytes = bytesOf(step);
+      const contents = bytes === undefined ? chunker.end() : chunker.add(bytes);
       for (const chunk of await packs.store(contents)) await this.list(stamped(chunk, stamp));
       if (step.kind === 'partEnd') {
         this.gaps = step.gaps;
         break;
       }
-      if (step.kind !== 'run') continue;
-      stamp = step.stamp && repository.seal.idOf(step.stamp);
-      for (const chunk of stamp === undefined ? [] : known.runOf(stamp)) {
-        skips = true;
-        await this.list(packs.use(chunk));
-      }
+      if (step.kind === 'run') stamp = nextStamp;
+      if (skips) for (const chunk of known.runOf(nextStamp)) await this.list(packs.use(chunk));
     }
     if (this.page.length > 0) await this.endPage();
     this.estimatedBytes += head.estimatedBytes;
     const { capability, name, facts, span } = head;
     return { capability, name, facts, span, bytes: this.bytes - bytesBefore, recipe: this.recipe.splice(0) };
+  }
+
+  private ask(skips: boolean): Promise<FeedStep> {
+    return awaitedLater(this.order.member.next({ session: this.begun.session, skips, takesBinary: true }));
   }
 
   /** Pages end at places that depend on their content, so that unchanged ones are stored once. */
@@ -203,6 +208,11 @@ class PartCopier {
       writtenBytes: this.stores.packs.writtenBytes,
     });
   }
+}
+
+function bytesOf(step: FeedStep): Uint8Array | undefined {
+  if (step.kind === 'bytes') return Buffer.from(step.base64, 'base64');
+  return step.kind === 'binary' ? step.bytes : undefined;
 }
 
 function stamped(chunk: StoredChunk, stamp: string | undefined): StoredChunk {

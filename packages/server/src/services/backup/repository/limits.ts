@@ -1,6 +1,6 @@
 /** Sizes and times of the repository of backups. None is part of its format. */
 
-/** A pack is written when it has this many bytes. A reader holds about as much. */
+/** A pack is written when it has this many bytes. A reader holds about twice as much. */
 export const PACK_BYTES = 8 * 1024 * 1024;
 /** A page of a recipe lists this many chunks on average, and at most four times as many. */
 export const RECIPE_PAGE_CHUNKS = 1024;

@@ -1,5 +1,6 @@
 /** Gathers the new chunks of one backup into packs, and counts what the backup uses of each pack. */
 import { randomBytes } from 'node:crypto';
+import { awaitedLater } from '../../../base/runtime/awaited-later.ts';
 import type { KnownChunks } from './known-chunks.ts';
 import { PACK_BYTES } from './limits.ts';
 import type { PackUse, StoredChunk } from './manifest.ts';
@@ -15,6 +16,8 @@ export class PackWriter {
   /** Of the packs that were there before. */
   private readonly sizes: ReadonlyMap<string, number>;
   private open: ReturnType<typeof newPack>;
+  /** One pack is written while the next is filled. */
+  private writing = Promise.resolve();
 
   constructor(repository: BackupRepository, known: KnownChunks, sizes: ReadonlyMap<string, number>) {
     this.repository = repository;
@@ -32,7 +35,7 @@ export class PackWriter {
         chunks.push(this.use(this.known.get(id) ?? this.append(id, content)));
       }
     });
-    if (this.open.bytes >= PACK_BYTES) await this.flush();
+    if (this.open.bytes >= PACK_BYTES) await this.closePack();
     return chunks;
   }
 
@@ -43,17 +46,27 @@ export class PackWriter {
     return chunk;
   }
 
+  /** Resolves when the target has all chunks so far. */
   async flush(): Promise<void> {
+    await this.closePack();
+    await this.writing;
+  }
+
+  private async closePack(): Promise<void> {
+    await this.writing;
     const { name, pieces, bytes } = this.open;
     if (bytes === 0) return;
     this.open = newPack(this.repository);
     this.packs[name]!.bytes = bytes;
-    await this.repository.target.write(packPath(name), Buffer.concat(pieces.splice(0)));
+    this.writing = awaitedLater(
+      this.repository.target.write(packPath(name), Buffer.concat(pieces.splice(0))),
+    );
     this.writtenBytes += bytes;
   }
 
   /** Removes the packs of a backup that has failed. What stays is removed by the next pruning. */
   async discard(): Promise<void> {
+    await this.writing.catch(() => {});
     for (const name of Object.keys(this.packs))
       if (!this.sizes.has(name)) await this.repository.target.remove(packPath(name));
   }

@@ -1,4 +1,5 @@
 /** The backups in one target: its files, and how they are read (docs/internals/spec/backup.md). */
+import { awaitedLater } from '../../../base/runtime/awaited-later.ts';
 import { BackupProblem, TargetRefusal } from '../backup-problem.ts';
 import type { BackupTarget } from '../targets/backup-target.ts';
 import { type BackupLabel, labelPath, labelsOf, WITNESS } from './backup-labels.ts';
@@ -224,16 +225,23 @@ export class BackupRepository {
     for (const page of recipe) yield* this.contents(await this.page(page));
   }
 
-  /** Checks each chunk. Neighbours in a pack are fetched together. */
+  /** Checks each chunk. Neighbours in a pack are fetched together, while the reader uses those before them. */
   async *contents(chunks: readonly StoredChunk[]): AsyncGenerator<Buffer> {
+    let previous: Promise<Buffer[]> = Promise.resolve([]);
     for (let from = 0, to = 0; from < chunks.length; from = to) {
       for (let bytes = 0; to < chunks.length && bytes < PACK_BYTES; to++) bytes += chunks[to]![4];
-      const window = chunks.slice(from, to);
-      const contents = new Map<StoredChunk, Buffer>();
-      for (const [pack, ofPack] of Map.groupBy(window, ([, pack]) => pack))
-        await this.fetch(pack, ofPack, contents);
-      for (const chunk of window) yield contents.get(chunk)!;
+      const next = awaitedLater(this.fetchAll(chunks.slice(from, to)));
+      yield* await previous;
+      previous = next;
     }
+    yield* await previous;
+  }
+
+  private async fetchAll(chunks: readonly StoredChunk[]): Promise<Buffer[]> {
+    const contents = new Map<StoredChunk, Buffer>();
+    for (const [pack, ofPack] of Map.groupBy(chunks, ([, pack]) => pack))
+      await this.fetch(pack, ofPack, contents);
+    return chunks.map((chunk) => contents.get(chunk)!);
   }
 
   private describe(): Promise<void> {
@@ -273,13 +281,14 @@ export class BackupRepository {
     const end = Math.max(...chunks.map(([, , offset, length]) => offset + length));
     const stored = await target.read(path, { start, end });
     if (stored === undefined) throw new DamagedFile(target, path, 'is missing');
-    for (const chunk of chunks) {
+    const open = async (chunk: StoredChunk): Promise<void> => {
       const [id, , offset, length] = chunk;
       const content = this.unseal(stored.subarray(offset - start, offset - start + length), path, offset);
-      if (content === undefined || this.seals[0]!.idOf(content) !== id)
+      if (content === undefined || (await this.seals[0]!.idInPool(content)) !== id)
         throw new DamagedFile(target, path, `is damaged in the ${length} bytes from offset ${offset}`);
       into.set(chunk, content);
-    }
+    };
+    await Promise.all(chunks.map(open));
   }
 }
 

@@ -15,6 +15,7 @@ import {
   createSecretKey,
   hkdfSync,
   type KeyObject,
+  subtle,
 } from 'node:crypto';
 import { constants, crc32, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { isPublicLine } from '../../../base/flags/passphrase-file.ts';
@@ -24,7 +25,7 @@ const CIPHER = 'aes-256-gcm';
 const TAG_BYTES = 16;
 const SUM_BYTES = 4;
 const ID_BYTES = 21;
-const ZSTD = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+const POOL_BYTES_MIN = 64 * 1024;
 
 export class BackupSeal {
   /** Tells keys apart, and reveals nothing of them. Undefined: there is no key. */
@@ -50,8 +51,19 @@ export class BackupSeal {
     return digest.update(content).digest().toString('base64url', 0, ID_BYTES);
   }
 
+  /** As `idOf`. A long content is hashed on another thread. */
+  async idInPool(content: Buffer): Promise<string> {
+    if (content.length < POOL_BYTES_MIN) return this.idOf(content);
+    const bytes = content as Buffer<ArrayBuffer>;
+    const key = this.idKey?.toCryptoKey({ name: 'HMAC', hash: 'SHA-256' }, false, ['sign']);
+    const digest = await (key === undefined
+      ? subtle.digest('SHA-256', bytes)
+      : subtle.sign('HMAC', key, bytes));
+    return Buffer.from(digest).toString('base64url', 0, ID_BYTES);
+  }
+
   close(content: Uint8Array, path: string, offset: number): Buffer {
-    const packed = zstdCompressSync(content, ZSTD);
+    const packed = zstdCompressSync(content, zstdOptions(content.length));
     const body = Buffer.concat(
       packed.length < content.length ? [Buffer.of(FORM.zstd), packed] : [Buffer.of(FORM.plain), content],
     );
@@ -69,7 +81,7 @@ export class BackupSeal {
     try {
       const body = this.bodyOf(stored, path, offset);
       if (body?.[0] === FORM.zstd) return zstdDecompressSync(body.subarray(1));
-      return body?.[0] === FORM.plain ? Buffer.from(body.subarray(1)) : undefined;
+      return body?.[0] === FORM.plain ? body.subarray(1) : undefined;
     } catch {
       return undefined;
     }
@@ -78,7 +90,7 @@ export class BackupSeal {
   private bodyOf(stored: Buffer, path: string, offset: number): Buffer | undefined {
     if (this.passphrase === undefined) {
       const body = stored.subarray(0, -SUM_BYTES);
-      return crc32(body) === stored.readUInt32BE(body.length) ? body : undefined;
+      return crc32(body) === stored.readUInt32BE(body.length) ? Buffer.from(body) : undefined;
     }
     const key = this.keyOf(this.passphrase, path);
     const cipher = createDecipheriv(CIPHER, key, nonceOf(offset), { authTagLength: TAG_BYTES });
@@ -97,6 +109,15 @@ export class BackupSeal {
 /** The names of labels and packs contain this. */
 export function keyNameOf(keyCheck: string | null | undefined): string {
   return keyCheck?.slice(0, 8) ?? '00000000';
+}
+
+/** With the size, zstd prepares no larger tables than it needs, and Node makes one buffer for the result. */
+function zstdOptions(bytes: number) {
+  return {
+    params: { [constants.ZSTD_c_compressionLevel]: 1 },
+    pledgedSrcSize: bytes,
+    chunkSize: bytes + 1024,
+  };
 }
 
 function derive(passphrase: string, purpose: string): Buffer {

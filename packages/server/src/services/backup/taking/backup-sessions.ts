@@ -7,7 +7,7 @@ import type { RunningCapability } from '../../../host/contract/capability.ts';
 import { membersOf } from '../../../host/health.ts';
 import type { Host } from '../../../host/host.ts';
 import { BackupProblem } from '../backup-problem.ts';
-import { type BegunBackup, SESSION_LEASE_MS } from '../repository/backup-feed.ts';
+import { type BegunBackup, type FeedStep, SESSION_LEASE_MS } from '../repository/backup-feed.ts';
 import type { KeptFree } from '../targets/backup-target.ts';
 import { type CaptureTerms, ClusterCapture, FALLBACKS, LackingData } from './cluster-capture.ts';
 import { BEGIN_MS_MAX } from './limits.ts';
@@ -37,7 +37,7 @@ export class BackupSessions {
     const [member = ''] = String(call.session).split('/');
     if (member === this.host.service.memberId) return await this.answer(call);
     if (!/^[\da-f]{16}$/.test(member)) throw new BackupProblem('the call needs the session that begin gave');
-    return await this.host.members.ask(member, SESSION, call);
+    return await this.host.members.ask(member, SESSION, { ...call, takesBinary: false });
   }
 
   /** For this member's own sessions. */
@@ -48,7 +48,10 @@ export class BackupSessions {
     else if (session === undefined)
       throw new BackupProblem(`${this.host.config.name} has restarted, or has waited too long. Try again`);
     else session.lease?.refresh();
-    return call.action === 'next' ? await session!.capture.next(call.skips === true) : {};
+    if (call.action !== 'next') return {};
+    const step = await session!.capture.next(call.skips === true);
+    if (step.kind !== 'binary' || call.takesBinary === true) return step;
+    return { kind: 'bytes', base64: Buffer.from(step.bytes).toString('base64') } satisfies FeedStep;
   }
 
   stop(): void {

@@ -1,6 +1,7 @@
 /** The program of one scheduled backup: it writes the backup, verifies it and prunes the target. */
 
 import { readFileSync, statSync } from 'node:fs';
+import { constants, getPriority, setPriority } from 'node:os';
 import { passphrasesIn } from '../../../base/flags/passphrase-file.ts';
 import { CallChannel, type ChannelLetter } from '../../../engine/threads/call-channel.ts';
 import type { BackupPlan } from '../../../host/member-config.ts';
@@ -24,6 +25,8 @@ const schedule = new CallChannel<CallsOfSchedule>({
 });
 
 process.title = 'synod backup';
+// It shares the machine with its member.
+setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
 process.on('message', (letters: ChannelLetter[]) => schedule.receive(letters));
 // A terminal and some service managers signal all processes of a member.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});

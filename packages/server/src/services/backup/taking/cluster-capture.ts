@@ -1,6 +1,7 @@
 /** Captures all groups of the cluster in one turn at this member, and gives their bytes step by step. */
 import { setMaxListeners } from 'node:events';
-import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
+import { setTimeout as delay } from 'node:timers/promises';
+import { SPARE_TIME } from '../../../base/admission/spare-time.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart } from '../../../host/contract/backup.ts';
 import type { RunningCapability } from '../../../host/contract/capability.ts';
 import type { Host } from '../../../host/host.ts';
@@ -147,20 +148,16 @@ export class ClusterCapture implements BackupUnderWay {
     }
   }
 
-  /** Clients get a turn after each piece. */
   private async *gathered(
     pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   ): AsyncGenerator<FeedStep> {
     const waiting: Uint8Array[] = [];
     let bytes = 0;
-    const step = (): FeedStep => ({
-      kind: 'bytes',
-      base64: Buffer.concat(waiting.splice(0)).toString('base64'),
-    });
+    const step = (): FeedStep => ({ kind: 'binary', bytes: Buffer.concat(waiting.splice(0)) });
     for await (const piece of pieces) {
       waiting.push(piece);
       bytes += piece.length;
-      await nextTurn();
+      await SPARE_TIME.turn();
       if (bytes >= STEP_BYTES) {
         bytes = 0;
         yield step();

@@ -37,11 +37,3 @@ export const CLEAN_UP_MS = 2_000;
 
 /** The number is the version of the format in `placed-part.ts`. */
 export const IMAGE_STREAM = 'group-image-1';
-
-const REST_FACTOR = 8;
-const REST_MS_MIN = 6;
-
-/** How long to serve others after a piece that took this long. A backup is never urgent, so clients come first. */
-export function restAfterPieceMs(workMs: number): number {
-  return Math.max(REST_MS_MIN, workMs * REST_FACTOR);
-}

@@ -156,7 +156,12 @@ export class MemberBackups implements Protocol {
 
 export type SessionCall =
   | ({ readonly action: 'begin' } & CaptureTerms)
-  | { readonly action: 'next' | 'renew' | 'end'; readonly session: string; readonly skips?: boolean };
+  | {
+      readonly action: 'next' | 'renew' | 'end';
+      readonly session: string;
+      readonly skips?: boolean;
+      readonly takesBinary?: boolean;
+    };
 
 /** How a member passes the calls of a backup on to the member that takes it. */
 export const SESSION = question<SessionCall, object>('backup-session', STEP_MS_MAX);

@@ -9,9 +9,10 @@
 import type { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
 import { SHIPPED_MODULES, type StateModule } from '@synod/coordination';
+import { SPARE_TIME } from '../../../base/admission/spare-time.ts';
 import type { BackupUnderWay, CapturedPart } from '../../../host/contract/backup.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { frameOf, readFrame } from '../../../host/stream-frames.ts';
@@ -67,7 +68,7 @@ export async function giveImage(host: Pick<BasicHost, 'groups'>, stream: Socket)
     for await (const run of part?.runs() ?? [])
       for await (const piece of run.read()) {
         if (piece.length > 0) yield frameOf(piece);
-        await nextTurn();
+        await SPARE_TIME.turn();
       }
     yield frameOf(Buffer.alloc(0));
   }

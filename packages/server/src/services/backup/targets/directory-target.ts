@@ -52,7 +52,8 @@ export class DirectoryTarget implements BackupTarget {
       const file = await open(`${path}.new`, 'wx', 0o600);
       try {
         await inheritAccess(file, dirname(path), 0o660);
-        await file.writeFile(bytes);
+        // `writeFile` would need a turn of this busy thread for each half MiB.
+        for (let done = 0; done < bytes.length; ) done += (await file.write(bytes, done)).bytesWritten;
         await file.sync();
       } finally {
         await file.close();

@@ -1,16 +1,15 @@
 /** Backups that a browser downloads: the same file as `synod snapshot save` writes, for root only. */
 import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { StateBackup } from '@synod/coordination/service/service-api.ts';
 import type { ShownBackup } from '@synod/dashboard/api/calls.ts';
+import { SPARE_TIME } from '../../../base/admission/spare-time.ts';
 import type { Host } from '../../../host/host.ts';
 import { ROWS_MAX } from '../../../host/page-calls/limits.ts';
 import type { PageCall } from '../../../host/page-calls/page-call.ts';
 import { refusalFor, resultOf } from '../../../host/page-calls/page-refusal.ts';
 import type { Visitor } from '../../../host/page-calls/visitor.ts';
 import { BackupWriter } from '../../backup/backup-format.ts';
-import { restAfterPieceMs } from '../../backup/taking/limits.ts';
 
 export class BackupDownloads {
   private readonly host: Host;
@@ -56,18 +55,15 @@ export class BackupDownloads {
     const writer = new BackupWriter();
     yield writer.begin({ index: backup.index, revision: backup.revision, clusterId, memberId });
     for (let piece = backup.next(); piece !== undefined; piece = backup.next()) yield writer.add(piece);
+    if (backup.isClosed()) throw new Error('the member is stopping');
     yield writer.end();
   }
 }
 
-/** Rests after each piece, so that clients do not wait for the backup. */
 async function* paced(pieces: Iterable<Uint8Array>, shown: ShownBackup): AsyncGenerator<Uint8Array> {
-  let begunMs = performance.now();
   for (const piece of pieces) {
-    const copy = Buffer.from(piece);
-    shown.bytes += copy.length;
-    await delay(restAfterPieceMs(performance.now() - begunMs));
-    yield copy;
-    begunMs = performance.now();
+    shown.bytes += piece.length;
+    yield piece;
+    await SPARE_TIME.turn();
   }
 }

@@ -1,0 +1,84 @@
+/**
+ * The lowest priority of a thread, for snapshots, backups, compaction and other bulk work. It gets all the time while no client is
+ * there. Beside clients it gets a fixed share, so that it ends under any load.
+ */
+import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { BULK_SHARE, BULK_TURN_MS, QUIET_AFTER_MS, TURN_MS } from './limits.ts';
+import { SYSTEM_TURN_CLOCK, type TurnClock } from './turns.ts';
+
+type SpareClock = Required<Pick<TurnClock, 'nowMs' | 'defer' | 'afterPromises'>> &
+  Pick<TimerClock, 'setTimeout'>;
+
+export class SpareTime {
+  private readonly clock: SpareClock;
+  private readonly steps: (() => void)[] = [];
+  /** True while a turn is planned or running. */
+  private isPlanned = false;
+  /** The time that steps may still take. A step is never interrupted, so it can become negative. */
+  private creditMs = 0;
+  private creditedAtMs = 0;
+  private hasNewDemand = false;
+  private quietFromMs = 0;
+
+  constructor(clock: SpareClock) {
+    this.clock = clock;
+  }
+
+  /** A client was served, here or through the log. It is called for each request, so it reads no clock. */
+  noteDemand(): void {
+    this.hasNewDemand = true;
+  }
+
+  isQuiet(): boolean {
+    const nowMs = this.clock.nowMs();
+    if (this.hasNewDemand) this.quietFromMs = nowMs + QUIET_AFTER_MS;
+    this.hasNewDemand = false;
+    return nowMs >= this.quietFromMs;
+  }
+
+  /** Runs a step of about a millisecond. What it continues through promises counts as its time. */
+  later(step: () => void): void {
+    this.steps.push(step);
+    if (this.isPlanned) return;
+    this.isPlanned = true;
+    // Work that has waited for a disk or a client has paid its debts meanwhile, and has saved nothing.
+    this.earn(0);
+    this.clock.defer(this.beginTurn);
+  }
+
+  /** As `later`, for the code that follows an `await`. */
+  turn(): Promise<void> {
+    return new Promise((resolve) => this.later(resolve));
+  }
+
+  private earn(creditMsMax: number): void {
+    const nowMs = this.clock.nowMs();
+    this.creditMs = Math.min(creditMsMax, this.creditMs + BULK_SHARE * (nowMs - this.creditedAtMs));
+    this.creditedAtMs = nowMs;
+  }
+
+  private readonly beginTurn = (): void => {
+    this.earn(TURN_MS);
+    if (this.isQuiet()) this.creditMs = BULK_TURN_MS;
+    if (this.creditMs >= 0) this.runSteps();
+    else
+      this.clock.setTimeout(this.beginTurn, Math.ceil(Math.min(QUIET_AFTER_MS, -this.creditMs / BULK_SHARE)));
+  };
+
+  private runSteps(): void {
+    const { clock, steps } = this;
+    const beganMs = clock.nowMs();
+    // Before the step, so that the queue goes on if the step throws.
+    clock.afterPromises(() => {
+      // A step that a disk has held for long must not stop all bulk work for several times as long.
+      this.creditMs = Math.max(-TURN_MS, this.creditMs - (clock.nowMs() - beganMs));
+      if (steps.length === 0) this.isPlanned = false;
+      else if (this.creditMs > 0) this.runSteps();
+      else clock.defer(this.beginTurn);
+    });
+    steps.shift()!();
+  }
+}
+
+/** Of this thread. All its groups and capabilities share it. */
+export const SPARE_TIME = new SpareTime({ ...SYSTEM_CLOCK, ...SYSTEM_TURN_CLOCK });
