@@ -1,5 +1,7 @@
 /** Times puts on a thread of its own. On the thread of a load, a put would mostly wait for that load's clients. */
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempDisposableSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isMainThread, type MessagePort, parentPort, Worker, workerData } from 'node:worker_threads';
 import { connect } from '@synod/sdk';
@@ -7,20 +9,31 @@ import type { RecordFigure } from './comparison/compare.ts';
 
 /** Puts begin at this interval, whether or not the answers keep up. */
 const INTERVAL_MS = 5;
-const SETTLE_MS = 1_000;
+const SETTLE_MS = 3_000;
 const CALM_MS = 3_000;
+
+/** Stands in for another machine: it has a directory in memory, and runs a program only on cores that the members leave free. */
+export interface OtherMachine {
+  readonly directory: string;
+  readonly commandPrefix: readonly [string, ...string[]];
+}
 
 export async function recordPutsBeside(
   record: RecordFigure,
   what: string,
   endpoint: string,
-  work: () => Promise<unknown>,
+  work: (machine: OtherMachine) => Promise<unknown>,
 ): Promise<void> {
+  using memory = mkdtempDisposableSync('/dev/shm/synod-bench-');
+  // Otherwise the calm would pay for the files of earlier measurements.
+  execFileSync('sync');
   await using probe = await PutProbe.start(endpoint);
   await probe.p99During(delay(SETTLE_MS));
   const calmMs = await probe.p99During(delay(CALM_MS));
   const startedMs = performance.now();
-  const busyMs = await probe.p99During(work());
+  const busyMs = await probe.p99During(
+    work({ directory: memory.path, commandPrefix: ['chrt', '--idle', '0'] }),
+  );
   record({ title: `${what} beside puts`, unit: 'ms' }, performance.now() - startedMs);
   record({ title: `p99 of a put beside ${what}`, unit: 'ms' }, busyMs);
   record({ title: `p99 of a put beside ${what}, to that in calm`, unit: '×' }, busyMs / calmMs);

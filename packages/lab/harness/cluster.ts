@@ -98,7 +98,7 @@ export class Cluster {
   }
 
   /** Prepares a new member with an empty data directory. Neither adds it to the cluster nor starts it. */
-  async recruit(name: string): Promise<MemberProcess> {
+  async recruit(name: string, changes: Partial<MemberOptions> = {}): Promise<MemberProcess> {
     const [clientPort, peerPort] = await freePorts(2);
     const address: MemberAddress = { name, clientPort: clientPort!, peerPort: peerPort! };
     const offsets = this.members.flatMap(({ options }) => options.namespacePortOffset ?? []);
@@ -110,6 +110,7 @@ export class Cluster {
       initialMembers: [...this.members.map(({ options }) => options), address],
       joins: true,
       namespacePortOffset: offsets.length === 0 ? undefined : Math.max(...offsets) + PORT_STEP,
+      ...changes,
     });
     this.members.push(recruit);
     return recruit;

@@ -12,7 +12,7 @@ import type { Target } from '../../harness/target.ts';
 import { startDoorCluster } from '../../interop/files/served-cluster.ts';
 import type { Comparison } from '../comparison/compare.ts';
 import { measureRate, recordTransfer } from '../comparison/rate.ts';
-import { recordPutsBeside } from '../put-probe.ts';
+import { type OtherMachine, recordPutsBeside } from '../put-probe.ts';
 
 const MIB = 1024 * 1024;
 const FILES_MIB = 384;
@@ -28,7 +28,7 @@ interface BackedUp {
   addValue(key: string, value: string): unknown;
   /** Is not timed. */
   createRepository?(): Promise<unknown>;
-  backUp(): Promise<unknown>;
+  backUp(machine?: OtherMachine): Promise<unknown>;
   restore(): Promise<unknown>;
   destroy(): Promise<void>;
 }
@@ -64,7 +64,6 @@ export async function backup(comparison: Comparison): Promise<void> {
   });
   await systems.once(async (system, record) => {
     if (system.keysEndpoint === undefined) return;
-    await clear(system);
     await recordPutsBeside(record, 'a backup', system.keysEndpoint, system.backUp);
   });
 }
@@ -96,8 +95,8 @@ async function synod(target: Target): Promise<BackedUp> {
   const { cluster, directory, s3, run, destroy } = await startDoorCluster(3, { target });
   const keysEndpoint = cluster.members[0]!.endpoint;
   const [program, , ...protocol] = target.leadingArguments;
-  const command = (name: string, ...flags: string[]) =>
-    run([target.command, program!, 'backup', name, 'repository', '--backup-key-file=key', ...flags]);
+  const backup = [target.command, program!, 'backup'];
+  const keyFlag = '--backup-key-file=key';
   const client = await connect({ endpoints: [keysEndpoint], timeoutMs: 60_000 });
   await s3[0]!.ok('PUT /bench');
   return {
@@ -105,8 +104,16 @@ async function synod(target: Target): Promise<BackedUp> {
     keysEndpoint,
     addFile: (name, bytes) => s3[0]!.ok(`PUT /bench/${name}`, {}, bytes),
     addValue: (key, value) => client.put(key, value),
-    backUp: () => command('create', `--endpoints=${keysEndpoint}`),
-    restore: () => command('restore', '--data-dir=restored', ...protocol),
+    backUp: (machine) =>
+      run([
+        ...(machine?.commandPrefix ?? []),
+        ...backup,
+        'create',
+        machine?.directory ?? 'repository',
+        keyFlag,
+        `--endpoints=${keysEndpoint}`,
+      ]),
+    restore: () => run([...backup, 'restore', 'repository', keyFlag, '--data-dir=restored', ...protocol]),
     destroy: () => client.close().then(destroy),
   };
 }

@@ -82,16 +82,12 @@ process.exit(0);
 
 async function compare(probe: PutProbe, flood: Flood): Promise<string> {
   const rounds: Record<'calmMs' | 'busyMs' | 'perSecond' | 'allMs' | 'addedMs', number>[] = [];
-  const p99During = async (work: Promise<unknown>): Promise<number> => {
-    const timesMs = (await probe.during(work)).sort((one, other) => one - other);
-    return timesMs[Math.floor(0.99 * timesMs.length)]!;
-  };
   await run(flood);
   for (let round = 0; round < Number(values.rounds); round++) {
     await probe.during(delay(SETTLE_MS));
     const idleMs = await cpuMsDuring(delay(floodMs));
-    const calmMs = await p99During(delay(floodMs));
-    const busyMs = await p99During(run(flood));
+    const calmMs = await probe.p99During(delay(floodMs));
+    const busyMs = await probe.p99During(run(flood));
     const flooding = run(flood);
     const allMs = await cpuMsDuring(flooding);
     const count = await flooding;

@@ -1,11 +1,13 @@
 /** A snapshot, a compaction and a new member beside those of etcd, and what each costs a client. */
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cluster } from '../../../harness/cluster.ts';
+import { promisify } from 'node:util';
+import { type Cluster, statusOf } from '../../../harness/cluster.ts';
 import { machineCpuSeconds } from '../../../harness/server-usage.ts';
 import { measureRate, recordTransfer } from '../../comparison/rate.ts';
-import { recordPutsBeside } from '../../put-probe.ts';
+import { type OtherMachine, recordPutsBeside } from '../../put-probe.ts';
 import { etcdctlAt, generateLoad, processIdsOf } from './load-generator.ts';
 import { besideEtcd } from './scenarios.ts';
 
@@ -28,8 +30,20 @@ export const snapshot = besideEtcd(async (clusters) => {
     };
     recordTransfer(record, 'snapshot save of 230 MB', await measureRate(processIdsOf(cluster), save));
     rmSync(file);
-    await recordPutsBeside(record, 'a snapshot', endpoint, save);
-    rmSync(file);
+    await recordPutsBeside(
+      record,
+      'a snapshot',
+      endpoint,
+      ({ directory, commandPrefix: [program, ...words] }) =>
+        promisify(execFile)(program, [
+          ...words,
+          'etcdctl',
+          `--endpoints=${endpoint}`,
+          'snapshot',
+          'save',
+          join(directory, 'db'),
+        ]),
+    );
   });
   await clusters.once(async (cluster, record) => {
     await etcdctlAt(cluster, 'del', '', '--prefix');
@@ -44,49 +58,41 @@ export const catchUp = besideEtcd(
   async (clusters) => {
     await clusters.once((cluster) => fill(cluster, CATCH_UP_KEYS));
     await clusters.once(async (cluster, record) => {
-      await withNewMember(cluster, 'm4', async (catchUp) =>
-        recordTransfer(
-          record,
-          'a new member catches up with 1 GiB',
-          await measureRate(machineCpuSeconds, catchUp),
-        ),
-      );
+      await promisify(execFile)('sync');
+      const rate = await measureRate(machineCpuSeconds, () => addMember(cluster, 'm4'));
+      recordTransfer(record, 'a new member catches up with 1 GiB', rate);
+      await removeNewMember(cluster);
       const { endpoint } = await cluster.leader();
-      await withNewMember(cluster, 'm5', (catchUp) =>
-        recordPutsBeside(record, 'a catch-up', endpoint, catchUp),
-      );
+      await recordPutsBeside(record, 'a catch-up', endpoint, (machine) => addMember(cluster, 'm5', machine));
+      await cluster.killAll();
     });
   },
   [`--quota-backend-bytes=${8192 * MIB}`],
 );
 
-/** `catchUp` starts the member, and resolves to the MiB that it has when it answers a linearizable read. */
-async function withNewMember(
-  cluster: Cluster,
-  name: string,
-  measure: (catchUp: () => Promise<number>) => Promise<void>,
-): Promise<void> {
+/** Adds a learner. Resolves to the MiB that it has when it answers with all keys. */
+async function addMember(cluster: Cluster, name: string, machine?: OtherMachine): Promise<number> {
   const founders = { endpoints: cluster.endpoints };
-  const member = await cluster.recruit(name);
-  const added = await etcdctlAt(founders, 'member', 'add', name, `--peer-urls=${member.peerUrl}`);
-  await measure(async () => {
-    await member.start(600_000);
-    const found = await etcdctlAt(
-      { endpoints: member.endpoint },
-      'get',
-      '',
-      '--prefix',
-      '--limit=1',
-      '-w=json',
-    );
-    assert.ok(JSON.parse(found).count >= CATCH_UP_KEYS);
-    return mebibytesOf(CATCH_UP_KEYS);
-  });
-  await etcdctlAt(founders, 'member', 'remove', /Member +(\w+)/.exec(added)![1]!);
-  await cluster.members.pop()!.kill();
+  const member = await cluster.recruit(
+    name,
+    machine && { commandPrefix: machine.commandPrefix, dataDir: machine.directory },
+  );
+  await etcdctlAt(founders, 'member', 'add', name, '--learner', `--peer-urls=${member.peerUrl}`);
+  member.spawn();
+  await member.untilLogged();
+  const words = ['get', '', '--prefix', '--limit=1', '--consistency=s', '-w=json'];
+  assert.ok(JSON.parse(await etcdctlAt({ endpoints: member.endpoint }, ...words)).count >= CATCH_UP_KEYS);
+  return mebibytesOf(CATCH_UP_KEYS);
 }
 
-export async function fill(cluster: Cluster, keys: number): Promise<void> {
+async function removeNewMember(cluster: Cluster): Promise<void> {
+  const member = cluster.members.pop()!;
+  const { memberId } = await statusOf(member);
+  await member.kill();
+  await etcdctlAt(cluster, 'member', 'remove', BigInt(memberId).toString(16));
+}
+
+async function fill(cluster: Cluster, keys: number): Promise<void> {
   const sizes = `--txn-ops=${PUTS_A_TRANSACTION} --val-size=${VALUE_BYTES} --key-space-size=${keys}`;
   await generateLoad(cluster, {
     clients: 10,
