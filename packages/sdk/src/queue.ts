@@ -257,11 +257,13 @@ export class Queue<Payload> {
     return total;
   }
 
-  private async write<Output>(action: string, input: object, { signal }: Cancellable): Promise<Output> {
-    await this.calls.created({ signal });
-    return await this.calls.call<Output>(action, input, { signal }).catch((error: unknown) => {
-      throw errorOfWrite(error);
-    });
+  private write<Output>(action: string, input: object, { signal }: Cancellable): Promise<Output> {
+    const { calls } = this;
+    const send = (): Promise<Output> =>
+      calls.call<Output>(action, input, { signal }).catch((error: unknown) => {
+        throw errorOfWrite(error);
+      });
+    return calls.requests.underWay(calls.created({ signal }).then(send));
   }
 }
 

@@ -89,7 +89,8 @@ export class Topic<Payload> {
     checkOptions('publish()', options, PUBLISH_OPTIONS);
     checkWhole('priority', options.priority, 0, 9);
     const input = publishInput(this.name, messageBody(data, this.options), options);
-    return (await this.use<{ MessageId: string }>('Publish', input, options)).MessageId;
+    return (await this.requests.underWay(this.use<{ MessageId: string }>('Publish', input, options)))
+      .MessageId;
   }
 
   /** From now on, the queue gets the messages of this topic. Creates the queue if it is missing, and replaces an earlier filter. */

@@ -22,7 +22,7 @@ async function application(context: TestContext, onBurst = serve) {
   const queue = synod.queue<string>(`queue-${++queues}`, { format: 'text' });
   const send = (...texts: string[]) => Promise.allSettled(texts.map((text) => queue.send(text)));
   const bodies = async () => (await queue.receive({ count: 10 })).map(({ body }) => body).sort();
-  return { actions, queue, send, bodies };
+  return { synod, actions, queue, send, bodies };
 }
 
 test('jobs and their results share requests, and each keeps its own result', async (context) => {
@@ -75,4 +75,13 @@ test('a call of a burst cannot name another queue, and a burst has a limit', asy
   await burst(1);
   await assert.rejects(burst(33), /at most 32/);
   assert.deepEqual(await bodies(), ['a']);
+});
+
+test('the grace of close() covers sends that have not left yet', async (context) => {
+  const { synod, send } = await application(context);
+  const [sent] = await Promise.all([send('a', 'b'), synod.close({ graceMs: 30_000 })]);
+  assert.deepEqual(
+    sent.map(({ status }) => status),
+    ['fulfilled', 'fulfilled'],
+  );
 });
