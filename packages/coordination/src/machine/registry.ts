@@ -72,6 +72,8 @@ export class StateModules {
   readonly tables: ReadonlyMap<Table, StateTable>;
   /** The highest cluster version that any command or rule needs. A member that runs these modules understands it. */
   readonly version: number;
+  /** The versions at which these modules have changed. */
+  private readonly versions: readonly number[];
   private readonly byName: Readonly<Record<string, StateModule>>;
   private readonly byTag: readonly (StateModule | undefined)[];
 
@@ -80,13 +82,12 @@ export class StateModules {
     const tables = [...MACHINE_TABLES, ...list.flatMap((module) => module.tables)];
     this.tables = new Map(tables.sort((a, b) => a.number - b.number).map((table) => [table.number, table]));
     assert(this.tables.size === tables.length, 'no two tables of the state have one number');
-    this.version = Math.max(
-      ...list.flatMap(({ since = FIRST_VERSION, newerCommands = {}, revisedIn = since }) => [
-        since,
-        revisedIn,
-        ...Object.values(newerCommands as Record<string, number>),
-      ]),
-    );
+    this.versions = list.flatMap(({ since = FIRST_VERSION, newerCommands = {}, revisedIn = since }) => [
+      since,
+      ...[revisedIn].flat(),
+      ...Object.values(newerCommands as Record<string, number>),
+    ]);
+    this.version = Math.max(...this.versions);
     this.byName = Object.fromEntries(list.map((module) => [module.name, module]));
     const byTag: (StateModule | undefined)[] = new Array(256).fill(undefined);
     for (const module of list)
@@ -95,6 +96,14 @@ export class StateModules {
         byTag[tag] = module;
       }
     this.byTag = byTag;
+  }
+
+  /**
+   * The `version` that these modules had in the release of this cluster version. That release refuses any higher number for them, even
+   * one below its own (S9).
+   */
+  versionAt(clusterVersion: number): number {
+    return Math.max(FIRST_VERSION, ...this.versions.filter((version) => version <= clusterVersion));
   }
 
   has(name: string): boolean {

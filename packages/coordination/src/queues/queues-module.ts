@@ -18,7 +18,7 @@ import { commandTable } from '../state/command-table.ts';
 import { TEXT } from '../state/field-codec.ts';
 import type { StateModule } from '../state/state-module.ts';
 import { versionsModule } from '../versions/versions-module.ts';
-import { JOBS_VERSION, SHARED_ROWS_VERSION } from './limits.ts';
+import { JOBS_VERSION, REVISED_IN, SHARED_ROWS_VERSION } from './limits.ts';
 import type {
   MessageMove,
   NewMessage,
@@ -127,7 +127,7 @@ export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
     regulate: JOBS_VERSION,
     adoptStories: JOBS_VERSION,
   },
-  revisedIn: SHARED_ROWS_VERSION,
+  revisedIn: [REVISED_IN, SHARED_ROWS_VERSION],
   // Only `commit` changes keys, and it is always submitted alone.
   sharesEntries: true,
   spaceOf,

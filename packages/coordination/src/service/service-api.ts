@@ -402,7 +402,7 @@ export interface CoordinationService {
   status(): MemberStatus;
   /** The ids of the members that answer this leader and take its entries. Empty at other members. */
   followers(): readonly string[];
-  /** Removes all compacted rows from this member's store, and calls back once that is durable. */
+  /** Removes all compacted rows from this member's store, and calls back once that is durable. For a patient caller, it yields to clients. */
   reclaim(done: () => void, isPatient?: boolean): void;
   /** Returns unused space of this member's store to the disk. Reads and writes go on. */
   defragment(completion: Completion<Defragmented | DefragmentFailed>): void;

@@ -57,10 +57,10 @@ export interface StateModule<
   /** By kind: the cluster version that a command needs if it was added later than the module. */
   readonly newerCommands?: Readonly<Partial<Record<Command['kind'], number>>>;
   /**
-   * The latest cluster version from which an older command follows a new rule. The state asks `versionsModule` which rule
+   * Each cluster version from which an older command follows a new rule. The state asks `versionsModule` which rule
    * holds, so that old entries are applied as before, and members of two releases agree.
    */
-  readonly revisedIn?: number;
+  readonly revisedIn?: number | readonly number[];
   /** Writes the tag and what follows it. */
   write(writer: ByteWriter, command: Command): void;
   /** Reads what follows the tag. Values may be views of the reader's bytes. @throws MalformedBytes */

@@ -2,11 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { BASE_MODULES, StateModules } from '../../src/machine/registry.ts';
 import { assertQueueInvariants } from '../../src/queues/invariants.ts';
 import { FAILURES_KEPT, IN_FLIGHT_MAX, JOBS_VERSION, SHARED_ROWS_VERSION } from '../../src/queues/limits.ts';
 import type { GateRules, JobFailure, QueueCommand, TakenMessage } from '../../src/queues/queue-commands.ts';
 import type { StampTime } from '../../src/queues/queue-part.ts';
 import { FACTS_TABLE, JOBS_TABLE, rowsOf, SECTION, STORIES_TABLE } from '../../src/queues/queue-rows.ts';
+import { queuesModule } from '../../src/queues/queues-module.ts';
 import { ReceiveGate } from '../../src/queues/receive-gate.ts';
 import { Stories } from '../../src/queues/stories.ts';
 import { MESSAGE, QUEUES, QueueMachine, SETTINGS } from './queue-machine.ts';
@@ -117,6 +119,14 @@ test('a job leaves no row behind, however it goes', () => {
     queues.pass(5_000);
     assert.deepEqual([name, queues.rows, queues.store.stories.timers.nextExpiryMs], [name, [0, 0], Infinity]);
   }
+});
+
+test('S9 a group of queues takes only the versions that the earlier releases understand for it', () => {
+  const modules = new StateModules([...BASE_MODULES, queuesModule]);
+  assert.deepEqual(
+    [3, 4, 5, 6, 10, 11].map((version) => modules.versionAt(version)),
+    [3, 4, 5, 5, 5, 11],
+  );
 });
 
 test('jobs share rows from their cluster version on, and those from before it end as they would have', () => {

@@ -4,6 +4,7 @@ import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SHIPPED_MODULES } from '@synod/coordination';
+import { JOBS_VERSION } from '@synod/coordination/queues/limits.ts';
 import { until } from '@synod/network/test/until.ts';
 import { connect } from '@synod/sdk';
 import { Cluster } from '../../harness/cluster.ts';
@@ -33,6 +34,17 @@ for (const [version, commit] of RELEASES)
     context.after(() => writer.stop());
     await writer.nextAcknowledged();
     if (version !== '1') await cluster.untilVersion(Number(version));
+    // Queues have groups, and so versions, of their own.
+    await using synod = await connect({ endpoints: cluster.endpoints, timeoutMs: 30_000 });
+    const queue = synod.queue<string>('mail');
+    const ids: string[] = [];
+    const sendJobs = async (): Promise<void> => {
+      if (Number(version) < JOBS_VERSION) return;
+      const more = [`${ids.length}`, `${ids.length + 1}`];
+      ids.push(...(await Promise.all(more.map((id) => queue.send(id, { id })))));
+      for (const message of await queue.receive()) await message.finish(message.data);
+    };
+    await sendJobs();
     for (const [place, old] of [...cluster.members.entries()]) {
       await old.stop();
       const upgraded = new MemberProcess({ ...old.options, target });
@@ -40,11 +52,14 @@ for (const [version, commit] of RELEASES)
       await upgraded.start();
       await writer.nextAcknowledged();
       await sleep(MIXED_MS);
+      await sendJobs();
     }
     await cluster.untilVersion(SHIPPED_MODULES.version);
     await writer.stop();
     await cluster.leader();
     await expectNothingLost(cluster.members, writer, 2);
+    await queue.work(({ data }) => data);
+    assert.deepEqual(await Promise.all(ids.map((id) => queue.result(id))), ids);
   });
 
 test('a worker of this release serves a cluster of version 4, and its messages outlast the upgrade', {

@@ -283,7 +283,7 @@ export class RunningGroup {
     this.outputs.connect(member);
     member.begin();
     this.noteState();
-    const version = Math.min(GROUP_MODULES.version, cluster.machine.clusterVersion);
+    const version = GROUP_MODULES.versionAt(cluster.machine.clusterVersion);
     this.insist(member, { module: 'versions', kind: 'raise', version }, opened);
   }
 

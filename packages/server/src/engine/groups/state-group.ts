@@ -58,6 +58,7 @@ export async function openStateGroup(
     await once(events, 'stateRegained', { signal }).finally(voterReports.hinder('awaitsState'));
   }
   if (isStateAwaited(directory)) forgetAwaitedState(directory);
+  const versionMax = (): number => modules.versionAt(around.cluster.machine.clusterVersion);
   const member = new CoordinationMember({
     ...around.settings,
     replica,
@@ -66,7 +67,7 @@ export async function openStateGroup(
     transport,
     agreedTransport,
     voterReports,
-    versionMax: () => around.cluster.machine.clusterVersion,
+    versionMax,
     admitToDisk: (bytes) => around.disk.admit(name, bytes, true),
     autoCompaction: undefined,
     corruptionChecks: NO_CORRUPTION_CHECKS,
@@ -90,8 +91,7 @@ export async function openStateGroup(
   group.state = { service: member.service, machine };
   // All members understand the version of group 0, so a new group need not wait for one that is down. With this entry
   // applied, the member also has everything that was committed before.
-  const version = Math.min(modules.version, around.cluster.machine.clusterVersion);
-  await group.insist(member.service, { module: 'versions', kind: 'raise', version });
+  await group.insist(member.service, { module: 'versions', kind: 'raise', version: versionMax() });
   if (around.stateChecks?.atStart) await check?.latest;
   const { service, simpleTokens } = member;
   const setQuota = (bytes: number): void => {
