@@ -21,11 +21,6 @@ export interface Clock {
   isQuiet?(): boolean;
 }
 
-export function deferBulk(clock: Pick<Clock, 'defer' | 'deferBulk'>, step: () => void): void {
-  if (clock.deferBulk === undefined) clock.defer(step);
-  else clock.deferBulk(step);
-}
-
 /**
  * Files in one data directory, by relative path. Reads are synchronous, since only recovery and snapshots read. Writes
  * to one file complete by callback in the order of the calls. An error is final: the member stops (pitfall 26).

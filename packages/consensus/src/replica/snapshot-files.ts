@@ -5,15 +5,7 @@
 import { MalformedBytes } from '../bytes/malformed.ts';
 import { lengthOfAll } from '../bytes/writer.ts';
 import type { SnapshotMeta } from '../core/effects.ts';
-import {
-  type Clock,
-  type Disk,
-  type DiskCallback,
-  type DiskError,
-  deferBulk,
-  type PartialImages,
-  type StateImage,
-} from '../core/ports.ts';
+import type { Clock, Disk, DiskCallback, DiskError, PartialImages, StateImage } from '../core/ports.ts';
 import { DiskFailure } from '../journal/journal-error.ts';
 import { groupPrefix } from '../journal/segment-name.ts';
 import { SnapshotFileEncoder, SnapshotFileReader } from '../journal/snapshot-file.ts';
@@ -69,6 +61,11 @@ export function sealSnapshotFile(
       failed: done,
     });
   });
+}
+
+export function deferBulk(clock: Clock, step: () => void): void {
+  if (clock.deferBulk === undefined) clock.defer(step);
+  else clock.deferBulk(step);
 }
 
 export function beginSync(disk: Disk, path: string, done: DiskCallback): void {

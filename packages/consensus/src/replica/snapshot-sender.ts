@@ -4,14 +4,7 @@
  */
 
 import type { SnapshotMeta } from '../core/effects.ts';
-import {
-  type Clock,
-  type Disk,
-  type DiskError,
-  deferBulk,
-  type PartialImages,
-  type StateImage,
-} from '../core/ports.ts';
+import type { Clock, Disk, DiskError, PartialImages, StateImage } from '../core/ports.ts';
 import { DiskFailure } from '../journal/journal-error.ts';
 import { type GroupNumber, type LogIndex, type MemberId, NO_INDEX } from '../vocabulary/numbers.ts';
 import {
@@ -21,7 +14,7 @@ import {
   SNAPSHOT_WINDOW_BYTES,
 } from './limits.ts';
 import type { ElectionTimeout } from './patience-gauge.ts';
-import { SnapshotProduction, type SnapshotWritten, snapshotPath } from './snapshot-files.ts';
+import { deferBulk, SnapshotProduction, type SnapshotWritten, snapshotPath } from './snapshot-files.ts';
 import { GROWING, type SnapshotFileId, type SnapshotMessage, sameFile } from './snapshot-messages.ts';
 
 interface SnapshotFile {

@@ -1,5 +1,5 @@
 /** Background work of a member: commits the state, writes the rows of large deletions, and removes compacted rows. */
-import { type Clock, deferBulk } from '@synod/consensus/core/ports.ts';
+import type { Clock } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
 import { COMMIT_BYTES, SWEEP_HELD_AT_COMMITS } from '../limits.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
@@ -160,8 +160,8 @@ export class Upkeep {
   private sweepLater(): void {
     const { machine, clock } = this.parts;
     const step = (): void => machine.whenSettled(() => this.sweep());
-    if (this.isUrgent) clock.defer(step);
-    else deferBulk(clock, step);
+    if (this.isUrgent || clock.deferBulk === undefined) clock.defer(step);
+    else clock.deferBulk(step);
   }
 
   private commitReclaimed(): void {

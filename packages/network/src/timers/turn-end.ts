@@ -21,6 +21,11 @@ export function flushAtTurnEnd(flush: TurnJob): void {
   schedule();
 }
 
+/** Node runs a tick that a promise has added only after all other promises. */
+export function afterPromises(job: TurnJob): void {
+  void Promise.resolve(job).then(process.nextTick);
+}
+
 function schedule(): void {
   if (isScheduled) return;
   isScheduled = true;

@@ -8,24 +8,8 @@ import type { ClusterFacts, ListedMember } from '../engine/transport/cluster-que
 import type { PeerAddress } from '../engine/transport/dial-peer.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { MemberIdentity } from './identity-file.ts';
+import { JOIN_PACES, type JoinPaces } from './limits.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
-
-export interface JoinPaces {
-  /** The time for one member's answer. */
-  readonly answerMs: number;
-  /** The pause between two rounds of questions. */
-  readonly pauseMs: number;
-  /** How long to continue while no member answers, and while those that answer do not know this member yet. */
-  readonly silenceMaxMs: number;
-  readonly unknownMaxMs: number;
-}
-
-export const JOIN_PACES: JoinPaces = {
-  answerMs: 2_000,
-  pauseMs: 500,
-  silenceMaxMs: 30_000,
-  unknownMaxMs: 5_000,
-};
 
 type JoinConfig = Pick<
   MemberConfig,

@@ -6,7 +6,8 @@ import type { Log } from '../base/log/log.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { Superseded } from './damage.ts';
 import { type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
-import { askAll, JOIN_PACES, type JoinPaces } from './join-cluster.ts';
+import { askAll } from './join-cluster.ts';
+import { JOIN_PACES, type JoinPaces } from './limits.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
 

@@ -5,7 +5,7 @@ import type { PeerAddress } from '../engine/transport/dial-peer.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { DiscoveryOptions, discoverFounders } from './discover-founders.ts';
 import { type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
-import { type JoinPaces, joinCluster } from './join-cluster.ts';
+import type { JoinPaces } from './limits.ts';
 import { ConfigurationFault } from './start-failure.ts';
 import { hasTakenPart, type ReadableStorage, removeJournal } from './taken-part.ts';
 
@@ -91,7 +91,7 @@ async function identityByFlags(
   if (hasJournal) return foundersIdentity(config);
   const identity =
     config.initialClusterState === 'existing'
-      ? await joinCluster(config, log, joinPaces)
+      ? await (await import('./join-cluster.ts')).joinCluster(config, log, joinPaces)
       : config.discovery === undefined
         ? foundersIdentity(config)
         : await discovered(config, config.discovery, log, discovery);

@@ -231,7 +231,10 @@ test('B4 a backup that fails leaves the target as it was', async (t) => {
   const before = all();
   function* pieces(): Generator<Buffer> {
     yield noise(2, 9 * MIB);
-    assert.equal(files('packs').length, 2);
+    // The writer asks one step ahead, and fills a pack while it writes the one before.
+    yield noise(3, 9 * MIB);
+    yield noise(4, MIB);
+    assert.ok(files('packs').length >= 2);
     throw new Error('the member is gone');
   }
   await assert.rejects(create([{ pieces }]), /the member is gone/);

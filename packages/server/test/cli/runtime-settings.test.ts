@@ -55,7 +55,7 @@ test('the heap stays small, and a file does not wait for other work of the pool'
   assert.ok(youngMib < 32, `${youngMib} MiB`);
 });
 
-test('dead young buffers are collected at 64 MiB', {
+test('dead young buffers are collected at 16 MiB', {
   skip: !process.versions.v8.startsWith('13.') && 'the setting is for V8 13',
 }, () => {
   // Marking postpones these collections, and sweeping on another thread postpones their effect.
@@ -67,7 +67,7 @@ test('dead young buffers are collected at 64 MiB', {
   const peak = `Math.max(...Array.from({ length: 200 }, () => Buffer.allocUnsafeSlow(2 ** 20) && process.memoryUsage().arrayBuffers >> 20))`;
   assert.equal(
     Number(execFileSync(process.execPath, [...MEMBER_RUNTIME.flags, ...exact, '-p', peak], { env: {} })),
-    64,
+    16,
   );
 });
 

@@ -4,7 +4,9 @@
  */
 
 import type { ServerResponse } from 'node:http';
+import { acceptedCount } from '@synod/network/sockets/open-port.ts';
 import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { afterPromises, atTurnEnd } from '@synod/network/timers/turn-end.ts';
 import { ByteBudget } from './byte-budget.ts';
 import { Lanes, type LoadTables, type RequestKind } from './lanes.ts';
 import {
@@ -16,9 +18,16 @@ import {
   UNDER_WAY_SHARE,
 } from './limits.ts';
 import { LongAnswers } from './long-answers.ts';
-import { SYSTEM_TURN_CLOCK, Turns } from './turns.ts';
+import { type TurnClock, Turns } from './turns.ts';
 import { Work, type WorkParts } from './work.ts';
 import { WriteWindows } from './write-windows.ts';
+
+const SYSTEM_TURN_CLOCK: TurnClock = {
+  nowMs: SYSTEM_CLOCK.nowMs,
+  defer: atTurnEnd,
+  acceptedCount,
+  afterPromises,
+};
 
 /** Plain data, so that other threads and processes can report theirs. */
 export interface AdmissionFigures {

@@ -2,9 +2,11 @@
  * The lowest priority of a thread, for snapshots, backups, compaction and other bulk work. It gets all the time while no client is
  * there. Beside clients it gets a fixed share, so that it ends under any load.
  */
-import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { setTimeout } from 'node:timers';
+import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { afterPromises, atTurnEnd } from '@synod/network/timers/turn-end.ts';
 import { BULK_SHARE, BULK_TURN_MS, QUIET_AFTER_MS, TURN_MS } from './limits.ts';
-import { SYSTEM_TURN_CLOCK, type TurnClock } from './turns.ts';
+import type { TurnClock } from './turns.ts';
 
 type SpareClock = Required<Pick<TurnClock, 'nowMs' | 'defer' | 'afterPromises'>> &
   Pick<TimerClock, 'setTimeout'>;
@@ -81,4 +83,9 @@ export class SpareTime {
 }
 
 /** Of this thread. All its groups and capabilities share it. */
-export const SPARE_TIME = new SpareTime({ ...SYSTEM_CLOCK, ...SYSTEM_TURN_CLOCK });
+export const SPARE_TIME = new SpareTime({
+  nowMs: () => performance.now(),
+  defer: atTurnEnd,
+  afterPromises,
+  setTimeout,
+});

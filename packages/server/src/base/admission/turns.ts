@@ -2,9 +2,6 @@
  * Gives clients' jobs a budget of time in each turn of the event loop. Consensus has no budget, so it runs in every turn. Jobs
  * beyond the budget wait in their lanes, and take fair turns by the time that they have used.
  */
-import { acceptedCount } from '@synod/network/sockets/open-port.ts';
-import { SYSTEM_CLOCK } from '@synod/network/timers/timer-clock.ts';
-import { atTurnEnd } from '@synod/network/timers/turn-end.ts';
 import type { LaneClient, LaneJob, Lanes, OperationRate, RequestLane } from './lanes.ts';
 import {
   ACCEPTING_TURNS_A_MS,
@@ -24,14 +21,6 @@ export interface TurnClock {
   /** The connections that this thread has accepted. */
   readonly acceptedCount?: () => number;
 }
-
-export const SYSTEM_TURN_CLOCK: Required<TurnClock> = {
-  nowMs: SYSTEM_CLOCK.nowMs,
-  defer: atTurnEnd,
-  acceptedCount,
-  // Node runs a tick that a promise has added only after all other promises.
-  afterPromises: (job) => void Promise.resolve(job).then(process.nextTick),
-};
 
 export class Turns {
   waitingCount = 0;

@@ -6,7 +6,6 @@ import { randomFillSync } from 'node:crypto';
 import { rmSync, statSync } from 'node:fs';
 import { open, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SPARE_TIME } from '../admission/spare-time.ts';
 import { MIB, RESERVE_BYTES_MAX, RESERVE_STEP_BYTES } from './limits.ts';
 import { UncachedWriter } from './uncached-writer.ts';
 import { spaceNow } from './volume-space.ts';
@@ -66,7 +65,6 @@ export class ReserveFile {
     const file = await open(this.path, 'a', 0o600);
     try {
       for (let offset = sizeBytes; offset < endBytes; offset += piece.length) {
-        await SPARE_TIME.turn();
         await writer.write(file, this.path, randomFillSync(piece.subarray(0, endBytes - offset)), offset);
         await file.datasync();
       }
