@@ -1,6 +1,6 @@
 /** What this process takes of the memory, with all its threads. Mapped files do not count, because the system can drop their pages. */
 import { readFileSync } from 'node:fs';
-import { getHeapStatistics } from 'node:v8';
+import { getHeapStatistics, type HeapInfo } from 'node:v8';
 import type { Worker } from 'node:worker_threads';
 
 export interface MemoryUse {
@@ -12,6 +12,13 @@ export interface MemoryUse {
   readonly heapShare: number;
 }
 
+/**
+ * V8 lets memory grow by half of what is alive before the next full collection. A thread that streams data and keeps little would spend
+ * half of its time on those collections. So it holds a buffer of this size, which it never touches, and which takes no memory.
+ */
+export const BALLAST_BYTES = 64 * 1024 * 1024;
+export const threadsWithBallast = new WeakSet<Worker>();
+
 const threads = new Set<Worker>();
 process.on('worker', (thread) => {
   threads.add(thread.once('exit', () => threads.delete(thread)));
@@ -19,7 +26,7 @@ process.on('worker', (thread) => {
 
 export async function memoryUse(): Promise<MemoryUse> {
   // A thread may end meanwhile, and Node before 22.16 cannot ask one.
-  const asked = await Promise.allSettled(Array.from(threads, async (thread) => thread.getHeapStatistics()));
+  const asked = await Promise.allSettled(Array.from(threads, heapOf));
   const heaps = [
     getHeapStatistics(),
     ...asked.flatMap((one) => (one.status === 'fulfilled' ? one.value : [])),
@@ -29,6 +36,12 @@ export async function memoryUse(): Promise<MemoryUse> {
     liveBytes: heaps.reduce((sum, heap) => sum + heap.used_heap_size + heap.external_memory, 0),
     heapShare: Math.max(...heaps.map((heap) => heap.used_heap_size / heap.heap_size_limit)),
   };
+}
+
+async function heapOf(thread: Worker): Promise<HeapInfo> {
+  const heap = await thread.getHeapStatistics();
+  if (!threadsWithBallast.has(thread)) return heap;
+  return { ...heap, external_memory: Math.max(0, heap.external_memory - BALLAST_BYTES) };
 }
 
 /** Holds the thread for as long as a full collection takes. */

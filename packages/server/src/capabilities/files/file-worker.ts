@@ -6,6 +6,7 @@ import { type MessagePort, workerData } from 'node:worker_threads';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import { Admission } from '../../base/admission/admission.ts';
 import type { Log, LogFacts } from '../../base/log/log.ts';
+import { BALLAST_BYTES } from '../../base/runtime/memory-use.ts';
 import { ThreadStreams } from '../../engine/threads/thread-streams.ts';
 import { adminActions } from './core/admin-actions.ts';
 import { BlobStreams } from './core/blob-streams.ts';
@@ -87,3 +88,6 @@ function giveWayToConsensus(): void {
     // The priority is about the lowest already, or a filter of system calls forbids this.
   }
 }
+
+/** Exported, so that it stays alive. */
+export const BALLAST = new ArrayBuffer(BALLAST_BYTES);

@@ -50,8 +50,8 @@ export const MEMBER_RUNTIME: RuntimeSettings = {
     // Each of those threads would keep freed memory for itself.
     MALLOC_ARENA_MAX: '2',
     // By default malloc raises these thresholds up to 32 and 64 MiB, and then keeps the memory of freed buffers.
-    // An mmap threshold of 128 KiB slows large writes by a sixth. A trim threshold below those dead buffers gives their pages back after
-    // each collection, only to fetch them again.
+    // An mmap threshold of 128 KiB slows large writes by a sixth. The trim threshold covers the dead buffers of one collection,
+    // whose pages are needed again at once.
     MALLOC_MMAP_THRESHOLD_: `${2 * MIB}`,
     MALLOC_TRIM_THRESHOLD_: `${32 * MIB}`,
   },
