@@ -97,7 +97,7 @@ function benchCommand(): Command {
     .option('--value-bytes <n>', 'size of a value', count, 256)
     .option('--directory <path>', 'directory for the data', tmpdir())
     .addOption(
-      new Option('--all [scenarios...]', 'measure beside etcd, ZooKeeper, ElasticMQ, PostgreSQL and MinIO')
+      new Option('--all [scenarios...]', 'measure beside each program that Synod replaces')
         .choices(Object.keys(SCENARIOS))
         .conflicts([...OF_OWN_GENERATOR, 'withEtcdTools', 'networks']),
     )

@@ -70,17 +70,19 @@ export const catchUp = besideEtcd(
   [`--quota-backend-bytes=${8192 * MIB}`],
 );
 
-/** Adds a learner. Resolves to the MiB that it has when it answers with all keys. */
+/** Resolves to the MiB that the new member has when it answers with all keys. */
 async function addMember(cluster: Cluster, name: string, machine?: OtherMachine): Promise<number> {
   const founders = { endpoints: cluster.endpoints };
   const member = await cluster.recruit(
     name,
     machine && { commandPrefix: machine.commandPrefix, dataDir: machine.directory },
   );
-  await etcdctlAt(founders, 'member', 'add', name, '--learner', `--peer-urls=${member.peerUrl}`);
+  await etcdctlAt(founders, 'member', 'add', name, `--peer-urls=${member.peerUrl}`);
   member.spawn();
-  await member.untilLogged();
-  const words = ['get', '', '--prefix', '--limit=1', '--consistency=s', '-w=json'];
+  // After its snapshot, a member of etcd may refuse all requests until it gets a further entry.
+  const writes = setInterval(() => etcdctlAt(founders, 'put', 'awake', 'v').catch(() => {}), 1_000);
+  await member.until('it serves', () => member.isHealthy()).finally(() => clearInterval(writes));
+  const words = ['get', '', '--prefix', '--limit=1', '-w=json'];
   assert.ok(JSON.parse(await etcdctlAt({ endpoints: member.endpoint }, ...words)).count >= CATCH_UP_KEYS);
   return mebibytesOf(CATCH_UP_KEYS);
 }

@@ -100,7 +100,7 @@ export async function managedCluster(target: Target): Promise<LoadedCluster> {
   return managed;
 }
 
-export async function secureEtcd(): Promise<LoadedCluster> {
+async function secureEtcd(): Promise<LoadedCluster> {
   const cluster = await Cluster.prepare({ target: targetNamed('etcd') });
   const { members, directory } = cluster;
   const { tls, password } = createAccess(directory, ['127.0.0.1']);
