@@ -174,8 +174,10 @@ export class SnapshotSender {
       transfer.silentTicks++;
       if (transfer.silentTicks > SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS * electionTimeoutTicks)
         this.finish(transfer, NO_INDEX);
-      else if (transfer.silentTicks % (SNAPSHOT_RETRY_ELECTION_TIMEOUTS * electionTimeoutTicks) === 0)
+      else if (transfer.silentTicks % (SNAPSHOT_RETRY_ELECTION_TIMEOUTS * electionTimeoutTicks) === 0) {
+        transfer.accepted = false;
         this.offer(transfer, transfer.file);
+      }
     }
     this.assignFiles();
   }
@@ -223,7 +225,9 @@ export class SnapshotSender {
   private assign(transfer: Transfer, file: SnapshotFile): void {
     if (transfer.file === undefined) transfer.offeredAtMs = this.ports.clock.nowMs();
     transfer.file = file;
+    // After an early offer, this one only tells the size. The chunks under way still count.
     this.offer(transfer, file);
+    if (transfer.accepted) this.sendChunks(transfer, file);
   }
 
   private produce(transfer: Transfer): void {
@@ -275,7 +279,6 @@ export class SnapshotSender {
   }
 
   private offer(transfer: Transfer, file: SnapshotFile): void {
-    transfer.accepted = false;
     const install = transfer.encodeInstall(file.meta);
     const { id, meta, sizeBytes } = file;
     this.ports.send(transfer.to, { kind: 'offer', file: id, index: meta.index, sizeBytes, install });
