@@ -5,7 +5,7 @@ testWorld({
   name: 'autopilot',
   rules: 'O10 and R21',
   cases: ['replace', 'exchange', 'drop', 'outdated'],
-  shortSeeds: [2, 8],
+  shortSeeds: [2, 8, 3],
   longSeeds: 100,
   knownSeeds: {
     'swap-removes-first': 8,
