@@ -37,7 +37,7 @@ export class BackupSessions {
     const [member = ''] = String(call.session).split('/');
     if (member === this.host.service.memberId) return await this.answer(call);
     if (!/^[\da-f]{16}$/.test(member)) throw new BackupProblem('the call needs the session that begin gave');
-    return await this.host.members.ask(member, SESSION, { ...call, takesBinary: false });
+    return await this.host.members.ask(member, SESSION, call);
   }
 
   /** For this member's own sessions. */

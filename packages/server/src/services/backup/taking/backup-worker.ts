@@ -25,8 +25,12 @@ const schedule = new CallChannel<CallsOfSchedule>({
 });
 
 process.title = 'synod backup';
-// It shares the machine with its member.
-setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
+try {
+  // This process shares the machine with its member.
+  setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
+} catch {
+  // A sandbox may forbid it. The backup matters more than its priority.
+}
 process.on('message', (letters: ChannelLetter[]) => schedule.receive(letters));
 // A terminal and some service managers signal all processes of a member.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => {});

@@ -50,7 +50,10 @@ export class MemberBackups implements Protocol {
         throw new OwnCallError(STATUS.failedPrecondition, error.message);
       }),
     );
-    host.members.serve(SESSION, async (call) => (await this.load()).answer(call));
+    // Members answer each other in JSON, whatever the client takes.
+    host.members.serve(SESSION, async (call) =>
+      (await this.load()).answer(call.action === 'next' ? { ...call, takesBinary: false } : call),
+    );
     serveImages(host);
     host.checks.ofCluster.push(async () =>
       (await import('./backup-findings.ts')).backupFindings(
