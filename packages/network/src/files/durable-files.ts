@@ -63,6 +63,17 @@ export async function syncPath(path: string): Promise<void> {
 }
 
 /**
+ * Leaves less to do for a later sync, so it may skip a file that does not open.
+ * @returns the error of the sync, which some systems do not report to the later sync again
+ */
+export function syncAhead(path: string): Promise<NodeJS.ErrnoException | undefined> {
+  return syncPath(path).then(
+    () => undefined,
+    (error: NodeJS.ErrnoException) => (error.syscall === 'open' ? undefined : error),
+  );
+}
+
+/**
  * Creates a directory that only its owner may enter, and its parents. Node's recursive mkdir does not sync names. It
  * also never returns if the file system reports that a child does not exist although its parent does, as /proc does.
  * @throws Error of the file system

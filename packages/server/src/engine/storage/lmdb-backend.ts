@@ -351,7 +351,7 @@ export class LmdbBackend implements Backend {
    * durable when `done` is called. After a power cut either store is there, complete.
    */
   private finishReplace(environment: LmdbEnvironment, done: (error: Error | undefined) => void): void {
-    environment.syncNow();
+    const lateError = environment.syncNow();
     renameSync(environment.path, join(this.options.directory, STATE_FILE));
     const old = this.environment;
     this.environment = environment;
@@ -360,7 +360,9 @@ export class LmdbBackend implements Backend {
     for (const [index, waiting] of this.sealed.entries())
       this.sealed[index] = { overlay: new Overlay(), done: waiting.done };
     void old.close();
-    syncDirectory(this.options.directory, done);
+    syncDirectory(this.options.directory, async (error) =>
+      process.nextTick(done, error ?? (await lateError)),
+    );
   }
 }
 

@@ -3,11 +3,11 @@
  * transaction is synced; no setting trades durability for speed.
  */
 import { closeSync, fstatSync, fsync, fsyncSync, openSync, rmSync, writeFileSync } from 'node:fs';
-import { open as openFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { latin1Decode, useLatin1Decoder } from '@synod/consensus';
 import { type BackendReader, type Row, type ScanOptions, TABLE, type Table } from '@synod/coordination';
+import { syncAhead, syncPath } from '@synod/network/files/durable-files.ts';
 import { open, type RootDatabase, TransactionFlags } from 'lmdb';
 import { spaceNow } from '../../base/disk/volume-space.ts';
 import { type OverlayWrite, REMOVED } from './overlay.ts';
@@ -85,7 +85,9 @@ export class LmdbEnvironment implements BackendReader {
   /** Bytes of their values. */
   private fillingBytes = 0;
   private unsyncedBytes = 0;
-  private isSyncingFill = false;
+  /** The sync of a replacement that runs in the background. */
+  private fillSync: Promise<void> | undefined;
+  private fillError: Error | undefined;
   /** Readers of older trees. LMDB must not be closed while there are any. */
   private openReads = 0;
   /** Called when the last reader ends, while a close waits for it. */
@@ -164,10 +166,13 @@ export class LmdbEnvironment implements BackendReader {
     this.sum = this.sumOfRows();
   }
 
-  syncNow(): void {
+  /** @returns the error of a background sync that is still running. A known error is thrown. */
+  syncNow(): Promise<Error | undefined> {
+    if (this.fillError !== undefined) throw this.fillError;
     this.writeFilling();
     this.fillingValues = undefined;
     fsyncSync(this.descriptor);
+    return Promise.resolve(this.fillSync).then(() => this.fillError);
   }
 
   /** The current tree, unchanged until `close`. */
@@ -201,7 +206,7 @@ export class LmdbEnvironment implements BackendReader {
     this.openReads++;
     try {
       await this.database.backup(path, true);
-      await syncFile(path);
+      await syncPath(path);
       return undefined;
     } catch (error) {
       return inPlainWords(asError(error), this.directory);
@@ -356,19 +361,15 @@ export class LmdbEnvironment implements BackendReader {
     );
   }
 
-  /** Leaves little for `syncNow`. The background has a descriptor of its own, so `syncNow` still gets every error of the disk. */
+  /** Leaves little for `syncNow`. */
   private syncFill(): void {
-    if (this.isSyncingFill && this.unsyncedBytes < FILL_UNSYNCED_BYTES_MAX) return;
+    if (this.fillSync !== undefined && this.unsyncedBytes < FILL_UNSYNCED_BYTES_MAX) return;
     this.unsyncedBytes = 0;
-    if (this.isSyncingFill) fsyncSync(this.descriptor);
-    else {
-      this.isSyncingFill = true;
-      void syncFile(this.path)
-        .catch(ended)
-        .then(() => {
-          this.isSyncingFill = false;
-        });
-    }
+    if (this.fillSync !== undefined) fsyncSync(this.descriptor);
+    this.fillSync ??= syncAhead(this.path).then((error) => {
+      this.fillError ??= error;
+      this.fillSync = undefined;
+    });
   }
 }
 
@@ -393,15 +394,6 @@ function ended(): void {}
 
 function asError(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));
-}
-
-async function syncFile(path: string): Promise<void> {
-  const file = await openFile(path, 'r+');
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
-  }
 }
 
 /** Syncs a directory, which makes the names in it durable. */

@@ -5,7 +5,7 @@
 import * as fs from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type Disk, type DiskCallback, DiskFailure, lengthOfAll } from '@synod/consensus';
-import { syncPath } from '@synod/network/files/durable-files.ts';
+import { syncAhead } from '@synod/network/files/durable-files.ts';
 import { SPARE_TIME } from '../../base/admission/spare-time.ts';
 import { toDiskError } from './disk-error.ts';
 
@@ -39,7 +39,8 @@ export class NodeDisk implements Disk {
   private readonly descriptors = new Map<string, number>();
   private readonly queues = new Map<string, PathQueue>();
   private writesDirectlyFromMs = 0;
-  private begunSync = Promise.resolve();
+  /** By path: the last sync that `beginSync` has started. */
+  private readonly begunSyncs = new Map<string, ReturnType<typeof syncAhead>>();
 
   /**
    * `root` must exist; see lockDataDirectory.
@@ -141,17 +142,15 @@ export class NodeDisk implements Disk {
   }
 
   sync(path: string, done: DiskCallback): void {
-    this.enqueue(path, done, (finish) => {
+    this.afterBegunSync(path, done, (finish) => {
       this.withDescriptor(path, finish, (descriptor) => fs.fdatasync(descriptor, finish));
     });
   }
 
-  /** Waits only for the sync that began before. It has a descriptor of its own, so `sync` still gets every error. */
   beginSync(path: string, done: DiskCallback): void {
-    this.enqueue(path, done, async (finish) => {
-      await this.begunSync;
-      this.begunSync = syncPath(this.absolute(path)).catch(() => {});
-      process.nextTick(finish, null);
+    this.afterBegunSync(path, done, (finish) => {
+      this.begunSyncs.set(path, syncAhead(this.absolute(path)));
+      finish(null);
     });
   }
 
@@ -228,6 +227,14 @@ export class NodeDisk implements Disk {
     this.next(path, queue);
   }
 
+  /** As `enqueue`. The operation waits for the file's begun sync, and fails with that sync. */
+  private afterBegunSync(path: string, done: DiskCallback, operation: (finish: Finish) => void): void {
+    this.enqueue(path, done, async (finish) => {
+      const error = await this.begunSyncs.get(path);
+      process.nextTick(() => (error === undefined ? operation(finish) : finish(error)));
+    });
+  }
+
   private next(path: string, queue: PathQueue): void {
     if (queue.running) return;
     const operation = queue.waiting.shift();
@@ -254,6 +261,7 @@ export class NodeDisk implements Disk {
   }
 
   private forget(path: string): void {
+    this.begunSyncs.delete(path);
     const descriptor = this.descriptors.get(path);
     if (descriptor === undefined) return;
     this.descriptors.delete(path);
