@@ -10,7 +10,12 @@ import { DiskFailure } from '../journal/journal-error.ts';
 import { groupPrefix } from '../journal/segment-name.ts';
 import { SnapshotFileEncoder, SnapshotFileReader } from '../journal/snapshot-file.ts';
 import { type GroupNumber, type LogIndex, logIndex } from '../vocabulary/numbers.ts';
-import { SNAPSHOT_BYTES_PER_SYNC, SNAPSHOT_BYTES_PER_TURN, SNAPSHOT_WRITING_BYTES_MAX } from './limits.ts';
+import {
+  BUSY_SNAPSHOT_BYTES_PER_SYNC,
+  SNAPSHOT_BYTES_PER_SYNC,
+  SNAPSHOT_BYTES_PER_TURN,
+  SNAPSHOT_WRITING_BYTES_MAX,
+} from './limits.ts';
 
 export type SealResult =
   | {
@@ -159,7 +164,7 @@ export class SnapshotProduction {
   readonly path: string;
   /** What may be read there. 0 from its rename on. */
   readableBytes = 0;
-  onGrowth: (() => void) | undefined;
+  onGrowth: ((isWhole: boolean) => void) | undefined;
   private readonly ports: SealPorts & { readonly clock: Clock };
   private readonly disk: Disk;
   private readonly clock: Clock;
@@ -191,7 +196,7 @@ export class SnapshotProduction {
     };
     this.disk = disk;
     this.encoder = new SnapshotFileEncoder(group);
-    this.clock = this.ports.clock;
+    this.clock = clock;
     this.image = image;
     this.done = done;
     this.path = snapshotPartPath(meta.index, ports.group, 'own');
@@ -236,7 +241,7 @@ export class SnapshotProduction {
     if (this.scheduled || this.encoded || this.writingBytes >= SNAPSHOT_WRITING_BYTES_MAX) return;
     if (this.awaitsPiece()) return;
     this.scheduled = true;
-    this.clock.defer(() => this.turn());
+    deferBulk(this.clock, () => this.turn());
   }
 
   private write(parts: readonly Uint8Array[]): void {
@@ -248,11 +253,12 @@ export class SnapshotProduction {
       if (this.ended) return;
       if (error !== undefined) return this.end({ kind: 'disk', error });
       this.readableBytes += bytes;
-      this.onGrowth?.();
+      this.onGrowth?.(this.encoded && this.writingBytes === 0);
       if (!this.encoded) this.continueLater();
       else if (this.writingBytes === 0) this.seal();
     });
-    if (this.unsyncedBytes < SNAPSHOT_BYTES_PER_SYNC) return;
+    const isBusy = this.clock.isQuiet?.() === false;
+    if (this.unsyncedBytes < (isBusy ? BUSY_SNAPSHOT_BYTES_PER_SYNC : SNAPSHOT_BYTES_PER_SYNC)) return;
     this.unsyncedBytes = 0;
     beginSync(this.disk, this.path, (error) => {
       if (error !== undefined) this.end({ kind: 'disk', error });

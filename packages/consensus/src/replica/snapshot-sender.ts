@@ -8,6 +8,7 @@ import type { Clock, Disk, DiskError, PartialImages, StateImage } from '../core/
 import { DiskFailure } from '../journal/journal-error.ts';
 import { type GroupNumber, type LogIndex, type MemberId, NO_INDEX } from '../vocabulary/numbers.ts';
 import {
+  SNAPSHOT_BYTES_PER_TURN,
   SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS,
   SNAPSHOT_MESSAGE_BYTES,
   SNAPSHOT_RETRY_ELECTION_TIMEOUTS,
@@ -21,7 +22,7 @@ interface SnapshotFile {
   readonly id: SnapshotFileId;
   readonly path: string;
   readonly meta: SnapshotMeta;
-  /** GROWING until the file is complete. */
+  /** GROWING until the last byte is written. */
   sizeBytes: number;
 }
 
@@ -270,10 +271,11 @@ export class SnapshotSender {
       }
     });
     this.making = { file, production };
-    // A large file is sent while it is made.
-    production.onGrowth = () => {
+    // A large file is sent while it is made, and both sides verify it at the same time.
+    production.onGrowth = (isWhole) => {
       if (!isWanted() || production.readableBytes <= SNAPSHOT_MESSAGE_BYTES) return;
-      if (transfer.file === undefined) this.assign(transfer, file);
+      if (isWhole) file.sizeBytes = production.readableBytes;
+      if (isWhole || transfer.file === undefined) this.assign(transfer, file);
       else this.sendChunks(transfer, file);
     };
   }
@@ -289,9 +291,10 @@ export class SnapshotSender {
     transfer.isPlanned = true;
     deferBulk(this.ports.clock, () => {
       transfer.isPlanned = false;
-      if (this.transfers.get(transfer.to) !== transfer || !transfer.accepted) return;
       try {
-        this.sendChunk(transfer, file);
+        // As much as a step of the production writes, so that the transfer keeps up.
+        for (let bytes = 0; bytes < SNAPSHOT_BYTES_PER_TURN; bytes += SNAPSHOT_MESSAGE_BYTES)
+          this.sendChunk(transfer, file);
       } catch (error) {
         if (!(error instanceof DiskFailure)) throw error;
         this.ports.failed(error.diskError);
@@ -300,10 +303,12 @@ export class SnapshotSender {
   }
 
   private sendChunk(transfer: Transfer, file: SnapshotFile): void {
+    if (this.transfers.get(transfer.to) !== transfer || !transfer.accepted) return;
     const offset = transfer.sent;
     if (offset >= file.sizeBytes || offset - transfer.acknowledged >= SNAPSHOT_WINDOW_BYTES) return;
     const production = this.making?.file === file ? this.making.production : undefined;
-    if (production !== undefined && offset + SNAPSHOT_MESSAGE_BYTES > production.readableBytes) return;
+    const length = Math.min(SNAPSHOT_MESSAGE_BYTES, file.sizeBytes - offset);
+    if (production !== undefined && offset + length > production.readableBytes) return;
     const { path } = production ?? file;
     if ((this.ports.disk.size(path) ?? 0) < (production?.readableBytes ?? file.sizeBytes)) {
       // The file was cut or deleted. The next transfer makes another.
@@ -311,11 +316,7 @@ export class SnapshotSender {
       this.finish(transfer, NO_INDEX);
       return;
     }
-    const bytes = this.ports.disk.read(
-      path,
-      offset,
-      Math.min(SNAPSHOT_MESSAGE_BYTES, file.sizeBytes - offset),
-    );
+    const bytes = this.ports.disk.read(path, offset, length);
     transfer.sent += bytes.length;
     this.ports.send(transfer.to, { kind: 'chunk', file: file.id, offset, bytes });
     this.sendChunks(transfer, file);

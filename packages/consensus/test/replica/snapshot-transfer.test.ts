@@ -128,9 +128,12 @@ for (const protocol of ['raft', 'paxos'] as const) {
       const { cluster, leader, laggard } = laggingCluster(protocol, 'x'.repeat(30_000));
       const sizes: number[] = [];
       let earlyChunks = 0;
+      let isSizeEarly = false;
       cluster.loses = (_from, _to, lane, bytes) => {
         const message = lane === 'snapshot' ? decodeSnapshotMessage(bytes) : undefined;
-        if (message?.kind === 'chunk' && !kinds(leader).includes('snapshotWritten')) earlyChunks++;
+        if (message?.kind === 'chunk' && sizes.length === 1) earlyChunks++;
+        if (message?.kind === 'offer' && message.sizeBytes !== GROWING)
+          isSizeEarly ||= leader.disk.list('snapshot').some((name) => name.endsWith('.part'));
         return (
           message?.kind === 'offer' &&
           sizes.push(message.sizeBytes) === ['no', 'the early', 'the second'].indexOf(lost)
@@ -139,6 +142,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
       cluster.start(laggard);
       cluster.tick(40);
       assertSameState(laggard, leader);
+      assert(isSizeEarly, 'the receiver need not wait while the sender verifies');
       assert.deepEqual([sizes.lastIndexOf(GROWING), earlyChunks > 0], [0, lost !== 'the early']);
       assert.equal(kinds(leader).filter((kind) => kind === 'snapshotSent').length, 1);
     });
