@@ -15,8 +15,11 @@ export interface Clock {
   nowMs(): number;
   /** Runs `job` once, after everything already queued in this turn of the event loop. */
   defer(job: () => void): void;
-  /** As `defer`, for a step of long work that should yield to clients. Default: `defer`. */
-  deferBulk?(step: () => void): void;
+  /**
+   * As `defer`, for a step of long work that should yield to clients. Default: `defer`.
+   * @param spentMs what the work has taken outside its steps
+   */
+  deferBulk?(step: () => void, spentMs?: number): void;
   /** Whether no client was served lately. Default: false. */
   isQuiet?(): boolean;
 }

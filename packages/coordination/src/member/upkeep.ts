@@ -9,7 +9,9 @@ import type { MemberPaces } from './paces.ts';
 /** The rows of a large deletion go to the disk in pieces of this share of a commit. Passing a piece to the store holds the thread. */
 const WRITTEN_AHEAD_SHARE = 1 / 4;
 /** Beside clients, a sweep commits at this share. Its rows lie scattered, so the journal would wait long behind a larger commit. */
-const SWEPT_SHARE = 1 / 16;
+const SWEPT_SHARE = 1 / 40;
+/** Its steps then have this share of their rows. */
+const SWEEP_STEP_SHARE = 1 / 5;
 
 export interface UpkeepParts {
   readonly machine: Pick<
@@ -133,7 +135,8 @@ export class Upkeep {
     const { machine, clock, paces, measurements } = this.parts;
     const startedMs = clock.nowMs();
     const { compactions } = machine.tally;
-    this.sweeping = !this.stopped && machine.sweep(paces.sweepRowsATurn);
+    const rows = Math.ceil(paces.sweepRowsATurn * (this.yieldsToClients ? SWEEP_STEP_SHARE : 1));
+    this.sweeping = !this.stopped && machine.sweep(rows);
     const isCompacted = machine.tally.compactions > compactions;
     // Usually there was nothing to do, which is not measured.
     if (this.sweeping || isCompacted) {
@@ -148,20 +151,24 @@ export class Upkeep {
     else if (!this.committing) this.commit(() => {});
   }
 
+  private get yieldsToClients(): boolean {
+    return !this.isUrgent && this.parts.clock.isQuiet?.() !== true;
+  }
+
   /** A commit takes two more rows for each put, so that a sweep outruns the clients. */
   private get hasSweptEnough(): boolean {
-    const { machine, backend, clock, paces } = this.parts;
+    const { machine, backend, paces } = this.parts;
     if (backend.pendingRows >= SWEEP_HELD_AT_COMMITS * paces.commitRows) return true;
     const swept = machine.tally.rowsCompacted - this.tallyAtCommit.rowsCompacted;
     const puts = machine.tally.puts - this.tallyAtCommit.puts;
-    return !this.isUrgent && clock.isQuiet?.() !== true && swept >= SWEPT_SHARE * paces.commitRows + 2 * puts;
+    return this.yieldsToClients && swept >= SWEPT_SHARE * paces.commitRows + 2 * puts;
   }
 
-  private sweepLater(): void {
+  private sweepLater(spentMs = 0): void {
     const { machine, clock } = this.parts;
     const step = (): void => machine.whenSettled(() => this.sweep());
     if (this.isUrgent || clock.deferBulk === undefined) clock.defer(step);
-    else clock.deferBulk(step);
+    else clock.deferBulk(step, spentMs);
   }
 
   private commitReclaimed(): void {
@@ -190,6 +197,7 @@ export class Upkeep {
       return;
     }
     this.tallyAtCommit = { ...machine.tally };
+    const startedMs = clock.nowMs();
     machine.persist((error) => {
       this.committing = undefined;
       this.lastCommitMs = clock.nowMs();
@@ -197,7 +205,7 @@ export class Upkeep {
       else failed(error);
       if (this.isSweepHeld) {
         this.isSweepHeld = false;
-        this.sweepLater();
+        this.sweepLater(this.lastCommitMs - startedMs);
       }
       this.commitReclaimed();
     });

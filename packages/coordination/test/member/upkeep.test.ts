@@ -151,7 +151,10 @@ test('a sweep makes small commits beside clients, and larger ones if they write 
         persist() {
           committed = tally.rowsCompacted;
         },
-        sweep: () => ++tally.rowsCompacted < 1_000,
+        sweep(rows) {
+          tally.rowsCompacted += rows;
+          return tally.rowsCompacted < 1_000;
+        },
         tally,
       },
       backend: {
@@ -166,7 +169,7 @@ test('a sweep makes small commits beside clients, and larger ones if they write 
         deferBulk: (job) => assert.ok(isPatient && jobs.push(job)),
         isQuiet: () => isQuiet,
       },
-      paces: { commitRows: 160, commitIntervalMs: 1_000, deletedRowsATurn: 1, sweepRowsATurn: 1 },
+      paces: { commitRows: 200, commitIntervalMs: 1_000, deletedRowsATurn: 1, sweepRowsATurn: 25 },
       failed: (error) => assert.fail(error),
       measurements: NOTHING_MEASURED,
     }).reclaim(() => {}, isPatient);
@@ -180,7 +183,7 @@ test('a sweep makes small commits beside clients, and larger ones if they write 
       rowsOfFirstCommit(true, 0),
       rowsOfFirstCommit(false, 0, false),
     ],
-    [10, 110, 640, 640],
+    [5, 105, 800, 800],
   );
 });
 

@@ -8,7 +8,7 @@ const SPAN_MS = 10_000;
 const STEP_MS = 0.5;
 
 /** Two endless works, beside a client that comes at this interval, and takes this much of each turn. */
-function run({ everyMs = Number.POSITIVE_INFINITY, takesMs = 0 }) {
+function run({ everyMs = Number.POSITIVE_INFINITY, takesMs = 0, spentMs = 0 }) {
   let nowMs = 0;
   let next = { atMs: 0, job() {} };
   const ticks: (() => void)[] = [];
@@ -27,7 +27,7 @@ function run({ everyMs = Number.POSITIVE_INFINITY, takesMs = 0 }) {
     spare.later(function step() {
       nowMs += STEP_MS;
       work.usedMs += STEP_MS;
-      spare.later(step);
+      spare.later(step, spentMs);
     });
   let longestMs = 0;
   for (let demandMs = everyMs; nowMs < SPAN_MS; ) {
@@ -53,4 +53,9 @@ test('beside steady clients it gets its share, one step at a time', () => {
 test('clients that fill the thread do not starve it', () => {
   const { share, longestMs } = run({ everyMs: 1, takesMs: 30 });
   assert.ok(share === BULK_SHARE && longestMs <= TURN_MS, `${share} ${longestMs}`);
+});
+
+test('time that the work has spent outside its steps counts against its share', () => {
+  assert.equal(run({ everyMs: 5, spentMs: STEP_MS }).share, BULK_SHARE / 2);
+  assert.equal(run({ spentMs: STEP_MS }).share, 1);
 });

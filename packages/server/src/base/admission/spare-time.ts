@@ -38,13 +38,17 @@ export class SpareTime {
     return nowMs >= this.quietFromMs;
   }
 
-  /** Runs a step of about a millisecond. What it continues through promises counts as its time. */
-  later(step: () => void): void {
+  /**
+   * Runs a step of about a millisecond. What it continues through promises counts as its time.
+   * @param spentMs what the work has taken outside its steps, such as the time of a commit
+   */
+  later(step: () => void, spentMs = 0): void {
     this.steps.push(step);
+    // Work that has waited for a disk or a client has paid its debts meanwhile, and has saved nothing.
+    if (!this.isPlanned) this.earn(0);
+    this.spend(spentMs);
     if (this.isPlanned) return;
     this.isPlanned = true;
-    // Work that has waited for a disk or a client has paid its debts meanwhile, and has saved nothing.
-    this.earn(0);
     this.clock.defer(this.beginTurn);
   }
 
@@ -57,6 +61,11 @@ export class SpareTime {
     const nowMs = this.clock.nowMs();
     this.creditMs = Math.min(creditMsMax, this.creditMs + BULK_SHARE * (nowMs - this.creditedAtMs));
     this.creditedAtMs = nowMs;
+  }
+
+  /** The debt has a limit, so that one long wait for a disk does not stop all bulk work for several times as long. */
+  private spend(milliseconds: number): void {
+    this.creditMs = Math.max(-TURN_MS, this.creditMs - milliseconds);
   }
 
   private readonly beginTurn = (): void => {
@@ -72,8 +81,7 @@ export class SpareTime {
     const beganMs = clock.nowMs();
     // Before the step, so that the queue goes on if the step throws.
     clock.afterPromises(() => {
-      // A step that a disk has held for long must not stop all bulk work for several times as long.
-      this.creditMs = Math.max(-TURN_MS, this.creditMs - (clock.nowMs() - beganMs));
+      this.spend(clock.nowMs() - beganMs);
       if (steps.length === 0) this.isPlanned = false;
       else if (this.creditMs > 0) this.runSteps();
       else clock.defer(this.beginTurn);

@@ -29,6 +29,6 @@ function crash(error: unknown): void {
 export const CLOCK: Clock = {
   nowMs: () => performance.now(),
   defer: atTurnEnd,
-  deferBulk: (step) => SPARE_TIME.later(step),
+  deferBulk: (step, spentMs) => SPARE_TIME.later(step, spentMs),
   isQuiet: () => SPARE_TIME.isQuiet(),
 };
