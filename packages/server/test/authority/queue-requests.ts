@@ -1,4 +1,5 @@
 /** The table's requests for queues, over SQS and through Synod's own call. */
+import { BURST_ACTIONS } from '@synod/client/queue-messages.ts';
 import { until } from '@synod/network/test/until.ts';
 import { ACTIONS } from '../../src/capabilities/queues/actions/action-list.ts';
 import { EVENT_ACTIONS } from '../../src/capabilities/queues/topics/events.ts';
@@ -35,8 +36,8 @@ export function queueSurface(member: GuardedMember): Surface {
   const ask = <Output>(action: string, more = {}) =>
     member.own<Output>(`queues ${action}`, { ...input, ...more });
   return {
-    served: () => ACTIONS.keys(),
-    forms: () => ['SQS', 'own call'],
+    served: () => [...ACTIONS.keys(), ...BURST_ACTIONS.map((action) => `${action}Burst`)],
+    forms: (call) => (call.endsWith('Burst') ? ['own call'] : ['SQS', 'own call']),
     state: () =>
       Promise.allSettled([
         ...[
@@ -56,7 +57,7 @@ export function queueSurface(member: GuardedMember): Surface {
       const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: arn, maxReceiveCount: 1 });
       if (/Queues|Start/.test(call))
         await ask('CreateQueue', { QueueName: `${name}-${SECRET}`, Attributes: { RedrivePolicy } });
-      const Id = /Job|Progress/.test(call) && call !== 'SendJob' ? await seedJob(ask, call) : 'a';
+      const Id = /Job|Progress/.test(call) && !call.startsWith('SendJob') ? await seedJob(ask, call) : 'a';
       const received = /^(Delete|Change|Fail|Finish)Message|Progress/.test(call)
         ? await ask<{ Messages: { ReceiptHandle: string }[] }>('ReceiveMessage', {
             VisibilityTimeout: 43_200,
@@ -72,6 +73,7 @@ export function queueSurface(member: GuardedMember): Surface {
         ...input,
         ...entry,
         Entries: [entry],
+        Calls: [{ Input: { ...input, ...entry } }],
         QueueName: call === 'CreateQueue' ? `${name}-new` : name,
         Label: call === 'AddPermission' ? 'new' : 'old',
       };

@@ -157,3 +157,11 @@ test('a schedule saves the rest if no member serves a group, and counts that as 
   assert.match(await health(), /has no backup/);
   assert.equal((await run(['backup', 'verify', target])).code, 0);
 });
+
+test('a schedule works in a sandbox that forbids a change of priority', async (t) => {
+  const [target, sandbox] = [temporaryDirectory(t), join(temporaryDirectory(t), 'sandbox.cjs')];
+  writeFileSync(sandbox, `require('os').setPriority = () => { throw new Error('EPERM'); };`);
+  const schedule = { ...PLAN, target, variables: { NODE_OPTIONS: `--require=${sandbox}` } };
+  await TestCluster.started(t, { size: 1, backups: { schedule, ageMsMax: HOUR_MS } });
+  await until(async () => (await run(['backup', 'verify', target])).code === 0);
+});
