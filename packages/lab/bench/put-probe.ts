@@ -10,7 +10,7 @@ import type { RecordFigure } from './comparison/compare.ts';
 /** Puts begin at this interval, whether or not the answers keep up. */
 const INTERVAL_MS = 5;
 const SETTLE_MS = 3_000;
-const CALM_MS = 3_000;
+const CALM_MS = 5_000;
 
 /** Stands in for another machine: it has a directory in memory, and runs a program only on cores that the members leave free. */
 export interface OtherMachine {

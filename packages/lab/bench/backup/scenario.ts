@@ -62,7 +62,7 @@ export async function backup(comparison: Comparison): Promise<void> {
         await measureRate(machineCpuSeconds, () => work().then(() => FILES_MIB + VALUES_MIB)),
       );
   });
-  await systems.once(async (system, record) => {
+  await systems.inRounds(async (system, record) => {
     if (system.keysEndpoint === undefined) return;
     await recordPutsBeside(record, 'a backup', system.keysEndpoint, system.backUp);
   });
