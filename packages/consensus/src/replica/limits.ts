@@ -72,6 +72,9 @@ export const SNAPSHOT_RETRY_ELECTION_TIMEOUTS = 1;
 /** Election timeouts without a message from the receiver after which a transfer fails. */
 export const SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS = 10;
 
+/** Election timeouts without a transfer after which the sender removes its file, which is as large as the state. */
+export const SNAPSHOT_KEPT_ELECTION_TIMEOUTS = 30;
+
 /** Proposals of one member that wait for their results. */
 export const PENDING_PROPOSALS_MAX = 100_000;
 

@@ -68,6 +68,7 @@ export class SnapshotExchange {
         observer.observe({ kind: 'snapshotWritten', index, ...facts });
         this.removeStale();
       },
+      expired: () => this.removeStale(),
       failed: ports.failed,
     });
     this.receiver = new SnapshotReceiver({

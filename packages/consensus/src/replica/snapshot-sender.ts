@@ -10,6 +10,7 @@ import { type GroupNumber, type LogIndex, type MemberId, NO_INDEX } from '../voc
 import {
   SNAPSHOT_BYTES_PER_TURN,
   SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS,
+  SNAPSHOT_KEPT_ELECTION_TIMEOUTS,
   SNAPSHOT_MESSAGE_BYTES,
   SNAPSHOT_RETRY_ELECTION_TIMEOUTS,
   SNAPSHOT_WINDOW_BYTES,
@@ -70,6 +71,8 @@ export interface SnapshotSenderPorts {
   /** A transfer ended: with the index of the snapshot, or with 0 if it failed. */
   finished(to: MemberId, index: LogIndex, bytes: number, milliseconds: number): void;
   produced(index: LogIndex, facts: ProductionFacts): void;
+  /** A file has left `pathsInUse`. */
+  expired(): void;
   failed(error: DiskError): void;
 }
 
@@ -82,6 +85,7 @@ export class SnapshotSender {
   private making: { readonly file: SnapshotFile; readonly production: SnapshotProduction } | undefined;
   /** The number of the next file. Rises until the member restarts. */
   private nextNumber = 1;
+  private ticksWithoutTransfer = 0;
   private stopped = false;
 
   constructor(ports: SnapshotSenderPorts) {
@@ -96,6 +100,7 @@ export class SnapshotSender {
       running.encodeInstall = encodeInstall;
       return;
     }
+    this.ticksWithoutTransfer = 0;
     const { partialImages } = this.ports;
     const transfer: Transfer = {
       to,
@@ -181,6 +186,10 @@ export class SnapshotSender {
       }
     }
     this.assignFiles();
+    if (this.file === undefined || this.transfers.size > 0) return;
+    if (++this.ticksWithoutTransfer < SNAPSHOT_KEPT_ELECTION_TIMEOUTS * electionTimeoutTicks) return;
+    this.file = undefined;
+    this.ports.expired();
   }
 
   acknowledged(from: MemberId, message: Extract<SnapshotMessage, { kind: 'acknowledgement' }>): void {

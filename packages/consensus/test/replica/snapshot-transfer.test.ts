@@ -232,6 +232,16 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assert.deepEqual(leader.disk.list('snapshot'), []);
   });
 
+  test(`${protocol}: a sender removes its file also if no write follows`, () => {
+    const { cluster, leader, laggard } = laggingCluster(protocol);
+    cluster.start(laggard);
+    leader.machine.persist(assert.ifError);
+    cluster.tick(100);
+    assert.equal(leader.disk.list('snapshot').length, 1);
+    cluster.tick(300);
+    assert.deepEqual(leader.disk.list('snapshot'), []);
+  });
+
   test(`R9 ${protocol}: on every replica trim ≤ durable state ≤ applied ≤ commit ≤ last, and all of them only rise`, () => {
     const cluster = new Cluster({ protocol, trimming: TRIMMING });
     const leader = cluster.elect();
