@@ -174,6 +174,7 @@ const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]]
   ],
   [surveyOf([{}, {}, { isLeaving: true }]), '', /^degraded m3 was removed, and still hands over/],
   [surveyOf([{}, {}, { ...DOWN, isLeaving: true }]), ''],
+  [surveyOf([{}, {}, { ...CLOSED, ...reaching('m1') }]), '', /^degraded m3 has not caught up with group q/],
   [surveyOf([{}, {}, CLOSED]), '', /^degraded m3 does not host group q.*same `--listen/],
   [
     surveyOf([LEADERLESS, CLOSED, CLOSED]),

@@ -87,7 +87,8 @@ function* partInGroups(survey: Survey, member: SurveyedMember): Generator<Health
     if (!isOn(group, id) || isOutOfUse(survey, group) || report?.faults[group.name] !== undefined)
       return undefined;
     const isOpen = report === undefined ? group.hosts.includes(id) : group.name in report.replicas;
-    if (!isOpen) return group.placement || report?.opening.includes(group.name) ? 'behind' : 'closed';
+    if (!isOpen)
+      return group.placement || isNew(member) || report?.opening.includes(group.name) ? 'behind' : 'closed';
     // Then the group has a finding of its own.
     if (!group.isServed) return undefined;
     if (!idsOf(group.current).includes(id)) return 'behind';
@@ -107,6 +108,11 @@ function* partInGroups(survey: Survey, member: SurveyedMember): Generator<Health
   if (behind)
     yield degraded(`${name} has not caught up with ${groupsText(behind)}${lagText(report, behind)}.`, WAIT);
   if (noVote) yield degraded(`${name} does not vote yet in ${groupsText(noVote)}.`, WAIT);
+}
+
+/** Its state does not list the member itself yet. So its report leaves out other members and groups too. */
+function isNew({ id, report }: SurveyedMember): boolean {
+  return report?.reaches.includes(id) === false;
 }
 
 function* hungStores({ name, report }: SurveyedMember): Generator<HealthFinding> {
@@ -130,7 +136,7 @@ function* brokenLinks(survey: Survey, member: SurveyedMember): Generator<HealthF
   const unlinked = survey.listed.filter(
     (other) => other.state === 'reporting' && report?.reaches.includes(other.id) === false,
   );
-  if (unlinked.length > 0)
+  if (unlinked.length > 0 && !isNew(member))
     yield degraded(
       `${name} has no link to ${survey.namesOf(idsOf(unlinked))}.`,
       `Check the network and the certificates from ${name} to ${listText(unlinked.flatMap(({ peerUrls }) => peerUrls))}.`,
