@@ -93,10 +93,10 @@ export const endpointHash = clientCommand({
   description: 'Members with the same data have the same hash at the same revision.',
   flags: { ...CLUSTER_FLAG, rev: numberFlag('hash the data up to this revision; 0: the latest') },
   examples: ['synod endpoint hashkv --cluster', 'synod endpoint hashkv --cluster --rev 100 -w table'],
-  async run({ flags, client, terminal, print }) {
+  async run({ flags, client, terminal, print, isGiven }) {
     const endpoints = await endpointsToAsk(client, flags.cluster);
     const asked = await askEach(client, endpoints, (only) =>
-      only.call(RPC.hashRevision, { revision: flags.rev }),
+      only.call(RPC.hashRevision, { revision: flags.rev }, { isPatient: !isGiven('command-timeout') }),
     );
     await print('endpointHash', answersOf(asked, 'hash', terminal));
     return asked.every(({ kind }) => kind === 'answer') ? EXIT_OK : EXIT_FAILED;
