@@ -21,7 +21,7 @@ import { neededRights } from './needed-rights.ts';
 import type { MessageType, PartialMessage } from './protobuf/message-type.ts';
 import { ProtobufReader } from './protobuf/reader.ts';
 import { ProtobufWriter } from './protobuf/writer.ts';
-import { RPC, type Rpc } from './rpc.ts';
+import { HAS_OTHERS_HEADER, RPC, type Rpc } from './rpc.ts';
 import { type Credentials, LOCAL_SIGN_IN_HEADER, LOCAL_TOKEN_PREFIX, SignIn } from './sign-in.ts';
 import { SilenceCheck } from './silence-check.ts';
 
@@ -91,12 +91,9 @@ const WITHOUT_ANSWER: ReadonlySet<StatusCode> = new Set([STATUS.cancelled, STATU
 const NO_LEADER_TEXT = 'etcdserver: no leader';
 /** The same for a queue's group. */
 const NO_GROUP_LEADER_TEXT = /^ServiceUnavailable: .*\(noLeader\)/;
+const LEARNER_TEXT = 'etcdserver: rpc not supported for learner';
 const TRIES_BEFORE_STALE = 2;
 const NO_USERS_TEXT = 'etcdserver: authentication is not enabled';
-const LOCAL_SIGN_IN: readonly FieldPair[] = [
-  ['hasleader', 'true'],
-  [LOCAL_SIGN_IN_HEADER, 'true'],
-];
 
 export class EtcdClient {
   readonly options: EtcdClientOptions;
@@ -104,11 +101,11 @@ export class EtcdClient {
   private readonly writer = new ProtobufWriter();
   private readonly connection: MemberConnection;
   private readonly signIn: SignIn;
-  private lastMetadata: {
+  private lastMetadata?: {
     readonly token: string | undefined;
     readonly needsLeader: boolean;
     readonly fields: readonly FieldPair[];
-  } = { token: undefined, needsLeader: false, fields: [] };
+  };
   /** Undefined if there is no other member to try. */
   private readonly silence: SilenceCheck | undefined;
 
@@ -247,7 +244,7 @@ export class EtcdClient {
       {
         onMessage: (bytes) => listener.onMessage(this.decode(rpc, bytes)),
         onEnd: (status) => {
-          const isUnavailable = status.code === STATUS.unavailable;
+          const isUnavailable = status.code === STATUS.unavailable || this.skipsLearner(status);
           if (isUnavailable) this.connection.leave(channel);
           listener.onEnd(status, isUnavailable || this.signIn.hasEnded(token, status.text));
         },
@@ -281,10 +278,11 @@ export class EtcdClient {
   /** Returns the same array for the same content as last time, because a connection encodes an array only once. */
   private metadataOf(token: string | undefined, needsLeader: boolean): readonly FieldPair[] {
     const { lastMetadata: last } = this;
-    if (last.token === token && last.needsLeader === needsLeader) return last.fields;
+    if (last?.needsLeader === needsLeader && last.token === token) return last.fields;
     const fields: FieldPair[] = [];
     if (token) fields.push(['token', token]);
     if (needsLeader) fields.push(['hasleader', 'true']);
+    if (this.options.endpoints.length > 1) fields.push([HAS_OTHERS_HEADER, 'true']);
     this.lastMetadata = { token, needsLeader, fields };
     return fields;
   }
@@ -304,10 +302,18 @@ export class EtcdClient {
     return new Promise((resolve) => {
       const complete = (status: GrpcStatus, bytes: Uint8Array | undefined, isUnsent: boolean): void => {
         this.silence?.ended(!WITHOUT_ANSWER.has(status.code));
-        resolve(bytes === undefined ? { kind: 'failure', status, isUnsent } : { kind: 'answer', bytes });
+        if (bytes !== undefined) resolve({ kind: 'answer', bytes });
+        else if (this.skipsLearner(status))
+          resolve({ kind: 'failure', status: { ...status, code: STATUS.unavailable }, isUnsent: true });
+        else resolve({ kind: 'failure', status, isUnsent });
       };
       channel.unary(path, message, { complete }, options);
     });
+  }
+
+  /** A new member is a learner at first, and may have the address of the member that it replaces. */
+  private skipsLearner({ text }: GrpcStatus): boolean {
+    return text === LEARNER_TEXT && this.options.endpoints.length > 1;
   }
 
   private deadline(): number {
@@ -332,8 +338,9 @@ export class EtcdClient {
       const user = this.signIn.due(isLocal);
       if (user === undefined) return channel;
       const rpc = RPC.authenticate;
+      const metadata = this.metadataOf(undefined, true);
       const outcome = await this.ask(channel, rpc.path, this.encode(rpc, user), {
-        metadata: isLocal ? LOCAL_SIGN_IN : this.metadataOf(undefined, true),
+        metadata: isLocal ? [...metadata, [LOCAL_SIGN_IN_HEADER, 'true']] : metadata,
         timeoutMs: this.left(deadline) + (this.options.graceMs ?? 0),
       });
       if (outcome.kind === 'answer') {

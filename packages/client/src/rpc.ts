@@ -56,6 +56,9 @@ function rpc<Home extends string, Request extends LocalName<Home>, Response exte
   };
 }
 
+/** The client has other endpoints. So a member that still catches up refuses the call, instead of holding it. */
+export const HAS_OTHERS_HEADER = 'synod-has-others';
+
 /** By the name that programs use, in the order of etcd's definitions. */
 export const RPC = {
   range: rpc('etcdserverpb.KV/Range', 'RangeRequest', 'RangeResponse', ['/v3/kv/range'], 'repeatable'),

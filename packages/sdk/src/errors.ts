@@ -105,6 +105,8 @@ export class AccessDeniedError extends SynodError {
 }
 
 function accessRemedy(what: string): string {
+  if (what.includes('for learner'))
+    return 'Give connect() the addresses of the voters too (synod member list).';
   if (what.includes('user name is empty'))
     return 'Authentication is on. Give connect() a `user`, or a certificate that names one.';
   if (what.includes('authentication failed'))

@@ -6,10 +6,13 @@
  * Without a leader the gate opens after three election timeouts. So a member of a cluster that lost its majority still answers
  * serializable reads and can be backed up. A managed member whose state does not have authentication yet stays closed (MC8).
  */
+import { HAS_OTHERS_HEADER } from '@synod/client/rpc.ts';
 import type { CoordinationService, LeaderListener } from '@synod/coordination/service/service-api.ts';
 import { SYSTEM_CLOCK, type Timer, type TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { ETCD_ERRORS } from './calls/error-table.ts';
+import { requiresLeader } from './calls/etcd-context.ts';
 import { ELECTION_TIMEOUTS_WITHOUT_LEADER } from './calls/limits.ts';
-import type { RpcMethod, RpcTable } from './calls/rpc.ts';
+import type { CallMetadata, FailingCall, RpcMethod, RpcTable } from './calls/rpc.ts';
 import { WaitingStream } from './waiting-stream.ts';
 
 /** These tell how far a start has come. */
@@ -85,6 +88,7 @@ export class StartGate implements LeaderListener {
             handler(call);
             return;
           }
+          if ((this.service.hasLeader || requiresLeader(call)) && sendsAway(call)) return;
           let isOver = false;
           call.onCancel = () => {
             isOver = true;
@@ -103,9 +107,17 @@ export class StartGate implements LeaderListener {
       open: (call) => {
         if (this.isOpen) return open(call);
         const stream = new WaitingStream(call);
+        if (requiresLeader(call) && sendsAway(call)) return stream;
         this.waiting.push(() => stream.serve(() => open(call)));
         return stream;
       },
     };
   }
+}
+
+/** A catch-up can take minutes. After this error, a client sends even a write to its next member. */
+function sendsAway(call: CallMetadata & FailingCall): boolean {
+  if (call.metadata(HAS_OTHERS_HEADER) === undefined) return false;
+  call.fail(ETCD_ERRORS.noLeader.grpcCode, ETCD_ERRORS.noLeader.text);
+  return true;
 }

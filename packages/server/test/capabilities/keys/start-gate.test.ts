@@ -29,17 +29,17 @@ function starting(options = {}) {
       [WATCH, { kind: 'stream', open: () => listener }],
     ]),
   );
-  const call = (path: string): FakeUnaryCall => {
-    const made = new FakeUnaryCall(new Uint8Array(), {});
+  const call = (path: string, metadata = {}): FakeUnaryCall => {
+    const made = new FakeUnaryCall(new Uint8Array(), metadata);
     const method = methods.get(path)!;
     assert.ok(method.kind === 'unary');
     method.handler(made);
     return made;
   };
-  const openStream = (): StreamListener => {
+  const openStream = (made = new FakeStreamCall({})): StreamListener => {
     const method = methods.get(WATCH)!;
     assert.ok(method.kind === 'stream');
-    return method.open(new FakeStreamCall({}));
+    return method.open(made);
   };
   const leader = (known: boolean): void => {
     for (const other of service.listeners) other.leaderKnown(known);
@@ -60,6 +60,21 @@ test('calls wait in order, and only the status is answered before', () => {
   stream.onMessage(Uint8Array.of(2));
   openStream().onHalfClose();
   assert.deepEqual(told.slice(3), ['range', 'message 2', 'half-close']);
+});
+
+test('a client with other endpoints is sent on, and its calls are never made', () => {
+  const { told, gate, service, call, openStream } = starting();
+  const hasOthers = { 'synod-has-others': 'true' };
+  const stream = new FakeStreamCall({ ...hasOthers, hasleader: 'true' });
+  openStream(stream).onHalfClose();
+  const refused = [stream.status, call(RANGE, { ...hasOthers, hasleader: 'true' }).answer];
+  call(RANGE, hasOthers);
+  service.hasLeader = true;
+  refused.push(call(RANGE, hasOthers).answer);
+  call(RANGE, { hasleader: 'true' });
+  gate.open();
+  for (const status of refused) assert.equal(status, '14 etcdserver: no leader');
+  assert.deepEqual(told, ['range', 'range']);
 });
 
 test('a call that was cancelled meanwhile is not made', () => {

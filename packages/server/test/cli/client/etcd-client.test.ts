@@ -40,6 +40,39 @@ test('does not retry a write with unknown outcome, which could apply twice', asy
   assert.deepEqual([first.calls.length, second.calls.length], [1, 0]);
 });
 
+test('a write and a sign-in go past a learner, unless it is the only endpoint', async (context) => {
+  const text = 'etcdserver: rpc not supported for learner';
+  const learner = await StubServer.start(context, () => ({ kind: 'failure', code: 9, text }));
+  const voter = await StubServer.start(context, () => DONE);
+  for (const flags of [[], ['--user=root:word']])
+    assert.equal(
+      (await run([`--endpoints=${learner.endpoint},${voter.endpoint}`, ...flags, 'put', 'a', '1'])).code,
+      0,
+    );
+  assert.match((await run([`--endpoints=${learner.endpoint}`, 'put', 'a', '1'])).stderr, /learner/);
+  assert.deepEqual(
+    learner.calls.map(({ headers }) => headers['synod-has-others']),
+    ['true', 'true', undefined],
+  );
+});
+
+test('a call that needs no leader also says that the client has other endpoints', async (context) => {
+  const stub = await StubServer.start(context, () => DONE);
+  await run([`--endpoints=${stub.endpoint},localhost:${stub.port}`, 'endpoint', 'status', '--cluster']);
+  const { headers } = stub.calls[0]!;
+  assert.deepEqual([headers['hasleader'], headers['synod-has-others']], [undefined, 'true']);
+});
+
+test('defrag has a deadline only if --command-timeout is given', async (context) => {
+  const stub = await StubServer.start(context, () => DONE);
+  for (const flags of [[], ['--command-timeout=9s']])
+    await run([`--endpoints=${stub.endpoint}`, ...flags, 'defrag']);
+  assert.deepEqual(
+    stub.calls.map(({ headers }) => 'grpc-timeout' in headers),
+    [false, true],
+  );
+});
+
 test('a last try without time to connect does not hide why the member has refused', async (context) => {
   const text = 'the group has no quorum';
   const stub = await StubServer.start(context, () => ({ kind: 'failure', code: 14, text }));
