@@ -6,11 +6,13 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isMainThread, type MessagePort, parentPort, Worker, workerData } from 'node:worker_threads';
 import { connect } from '@synod/sdk';
 import type { RecordFigure } from './comparison/compare.ts';
+import { median } from './comparison/figures.ts';
 
 /** Puts begin at this interval, whether or not the answers keep up. */
 const INTERVAL_MS = 5;
 const SETTLE_MS = 3_000;
-const CALM_MS = 5_000;
+/** The calm is the median of three such times. Otherwise one pause would flatter the ratio. */
+const CALM_MS = 2_000;
 
 /** Stands in for another machine: it has a directory in memory, and runs a program only on cores that the members leave free. */
 export interface OtherMachine {
@@ -29,7 +31,8 @@ export async function recordPutsBeside(
   execFileSync('sync');
   await using probe = await PutProbe.start(endpoint);
   await probe.p99During(delay(SETTLE_MS));
-  const calmMs = await probe.p99During(delay(CALM_MS));
+  const calm = (): Promise<number> => probe.p99During(delay(CALM_MS));
+  const calmMs = median([await calm(), await calm(), await calm()]);
   const startedMs = performance.now();
   const busyMs = await probe.p99During(
     work({ directory: memory.path, commandPrefix: ['chrt', '--idle', '0'] }),
