@@ -11,6 +11,8 @@ export interface Patience {
   readonly roundTripTicks: number;
   /** Members whose messages wait behind bytes that are still moving. */
   readonly backlogged: readonly MemberId[];
+  /** More of a snapshot has arrived since the last tick, or its file is being verified. */
+  readonly snapshotAdvances?: boolean;
 }
 
 /** A number of ticks, or a function for one that follows the election timeout in force. */
@@ -99,6 +101,10 @@ export class Timeouts {
     this.stuckFactor = Math.min(2 * this.stuckFactor, PATIENCE_FACTOR_MAX);
     this.abstentionTicks = ABSTENTION_TIMEOUTS * this.electionTicks;
     return true;
+  }
+
+  get snapshotAdvances(): boolean {
+    return this.patience?.snapshotAdvances === true;
   }
 
   isBacklogged(member: MemberId | undefined): boolean {

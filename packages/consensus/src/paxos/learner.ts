@@ -15,8 +15,8 @@ import type { PaxosLeader, PaxosState } from './state.ts';
 import { addPeers, stepDown, writeSlot } from './transitions.ts';
 
 /**
- * A member that announces a snapshot this many times, an election timeout apart, is skipped for a while. It may be
- * unable to make one: a removed member's state can be ahead of the slots that it knows to be chosen.
+ * A member that announces a snapshot this many times, an election timeout apart, and sends none of it, is skipped for a while.
+ * It may be unable to make one: a removed member's state can be ahead of the slots that it knows to be chosen.
  */
 const SNAPSHOT_ANSWERS_MAX = 5;
 
@@ -92,6 +92,10 @@ export function tickLearning(state: PaxosState): void {
   if (learning.target <= state.commitIndex || state.restoringIndex !== undefined) return;
   // W2: the answer is under way.
   if (state.timeouts.isBacklogged(learning.asked ?? learning.snapshotFrom)) return;
+  if (learning.snapshotFrom !== undefined && state.timeouts.snapshotAdvances) {
+    learning.snapshotAnswers = 0;
+    return;
+  }
   if (--learning.waitTicks > 0) return;
   if (learning.asked !== undefined) {
     learning.tries++;

@@ -205,7 +205,7 @@ export interface Learning {
   tries: number;
   /** The member that is sending a snapshot. Only this one is asked meanwhile. */
   snapshotFrom: MemberId | undefined;
-  /** How often it announced the snapshot since the commit index last rose. */
+  /** How often it announced the snapshot since the commit index or the transfer last advanced. */
   snapshotAnswers: number;
 }
 

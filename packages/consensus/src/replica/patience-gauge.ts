@@ -42,6 +42,7 @@ export interface TickFacts {
   readonly membership: Membership;
   readonly isWriting: boolean;
   readonly snapshotFrom: MemberId | undefined;
+  readonly snapshotAdvances?: boolean;
   /** At an observer. Its requests take the way to its parent, and then that of the parent's. */
   readonly source?: FeedSource | undefined;
 }
@@ -109,8 +110,8 @@ export class PatienceGauge {
     this.ticksToMeasure = 0;
   }
 
-  /** Measures again. Returns undefined if the configured timeout is enough, and no link is backlogged. */
-  tick({ membership, isWriting, snapshotFrom, source }: TickFacts): Patience | undefined {
+  /** Measures again. Returns undefined if the configured timeout is enough, and nothing slow is under way. */
+  tick({ membership, isWriting, snapshotFrom, snapshotAdvances, source }: TickFacts): Patience | undefined {
     const { transport, group, self, tickMs, electionTimeoutTicks: configured } = this.options;
     this.writingTicks = isWriting ? this.writingTicks + 1 : 0;
     this.syncAgeTicks++;
@@ -144,9 +145,11 @@ export class PatienceGauge {
       this.leader === self || (source?.parent ?? this.leader) === id;
     this.clearTicks = backlogged.some(isNeeded) ? 0 : this.clearTicks + 1;
     const roundTripTicks = Math.round((smoothedMs + variationMs) / tickMs);
-    if (this.electionTimeoutTicks === configured && roundTripTicks === 0 && backlogged.length === 0)
-      return undefined;
-    return { electionTimeoutTicks: this.electionTimeoutTicks, roundTripTicks, backlogged };
+    const patience = { electionTimeoutTicks: this.electionTimeoutTicks, roundTripTicks, backlogged };
+    if (snapshotAdvances) return { ...patience, snapshotAdvances };
+    const isUsual =
+      this.electionTimeoutTicks === configured && roundTripTicks === 0 && backlogged.length === 0;
+    return isUsual ? undefined : patience;
   }
 
   /** The round trip to the leader or to the nearest quorum, whichever is longer. Undefined without a quorum. */

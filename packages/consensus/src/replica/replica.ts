@@ -250,6 +250,7 @@ export class Replica implements ReplicaApi {
       membership: this.membership,
       isWriting: this.durable.askedTicket > this.durable.ticket,
       snapshotFrom: this.snapshots.receivingFrom,
+      snapshotAdvances: this.snapshots.takeProgress(),
       source: this.isObserver ? this.core.status().source : undefined,
     });
     this.stepper.run(patience === undefined ? { kind: 'tick' } : { kind: 'tick', patience });

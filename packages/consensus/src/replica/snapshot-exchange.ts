@@ -115,6 +115,10 @@ export class SnapshotExchange {
     return this.receiver.sender;
   }
 
+  takeProgress(): boolean {
+    return this.receiver.takeProgress();
+  }
+
   get arrivedBytes(): number | undefined {
     return this.receiver.arrivedBytes;
   }

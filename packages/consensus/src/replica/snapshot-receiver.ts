@@ -73,6 +73,7 @@ export class SnapshotReceiver {
   private arrival: Arrival | undefined;
   /** The last completed file, in case its acknowledgement was lost. */
   private installed: Pick<Arrival, 'from' | 'file' | 'index' | 'firstPiece'> | undefined;
+  private hasNewChunk = false;
   private stopped = false;
 
   constructor(ports: SnapshotReceiverPorts) {
@@ -91,6 +92,13 @@ export class SnapshotReceiver {
   /** Bytes received of the file that is arriving, or undefined. */
   get arrivedBytes(): number | undefined {
     return this.arrival?.taken;
+  }
+
+  /** Whether a chunk was taken since the last call, or a file is being verified. */
+  takeProgress(): boolean {
+    const { hasNewChunk } = this;
+    this.hasNewChunk = false;
+    return hasNewChunk || this.arrival?.stage === 'verifying';
   }
 
   offered(from: MemberId, offer: Offer): void {
@@ -138,6 +146,7 @@ export class SnapshotReceiver {
     if (arrival === undefined || arrival.from !== from || !sameFile(arrival.file, chunk.file)) return;
     if (arrival.stage !== 'receiving' || chunk.offset !== arrival.taken || chunk.bytes.length === 0) return;
     if (chunk.offset + chunk.bytes.length > arrival.sizeBytes) return;
+    this.hasNewChunk = true;
     arrival.taken += chunk.bytes.length;
     this.ports.disk.write(arrival.path, chunk.offset, [chunk.bytes.slice()], (error) => {
       if (this.stopped || this.arrival !== arrival) return;

@@ -164,6 +164,35 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assert.equal(kinds(leader).filter((kind) => kind === 'snapshotWritten').length, 1);
   });
 
+  test(`${protocol}: no other member makes a snapshot while a long transfer advances`, () => {
+    const { cluster, leader, laggard } = laggingCluster(protocol, 'x'.repeat(60_000));
+    const capture = leader.machine.capture.bind(leader.machine);
+    let [allowedBytes, wake] = [0, () => {}];
+    leader.machine.capture = () => {
+      const image = capture();
+      return {
+        ...image,
+        next() {
+          const piece = image.next();
+          allowedBytes -= piece?.length ?? 0;
+          return piece;
+        },
+        waits(then) {
+          wake = then;
+          return allowedBytes <= 0;
+        },
+      };
+    };
+    cluster.start(laggard);
+    for (let tick = 0; tick < 200; tick++) {
+      allowedBytes += 40_000;
+      wake();
+      cluster.tick(1);
+    }
+    assertSameState(laggard, leader);
+    assert.equal(cluster.members.filter((member) => kinds(member).includes('snapshotWritten')).length, 1);
+  });
+
   for (const harm of ['flipped', 'cut', 'deleted'] as const)
     test(`${protocol}: a file that is ${harm} at its sender is made again`, () => {
       const { cluster, leader, laggard } = laggingCluster(protocol);
