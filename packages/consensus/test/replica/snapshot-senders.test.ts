@@ -148,6 +148,7 @@ test('a sender reports its receivers, and how long each transfer took since the 
     }),
     finished: (to, index, _bytes, milliseconds) => void finished.push([to, index, milliseconds]),
     produced: () => {},
+    expired: () => {},
     failed: (error) => assert.fail(error.detail),
   });
   sender.start(PEER, logIndex(9), () => new Uint8Array(1));
