@@ -66,7 +66,10 @@ export const SMALL_HEAP_FLAGS = [
 
 /** For a command that streams a backup. Its packs outweigh its heap, so every few would cause a full collection. */
 export const STREAMING_RUNTIME: RuntimeSettings = {
-  flags: [...BUFFER_FLAGS, ...(V8_MAJOR === 13 ? ['--initial-old-space-size=64'] : [])],
+  flags: [
+    ...BUFFER_FLAGS,
+    ...(V8_MAJOR === 13 ? ['--initial-old-space-size=64', '--heap-growing-percent=50'] : []),
+  ],
   environment: {},
 };
 
