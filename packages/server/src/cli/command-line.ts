@@ -7,7 +7,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from 'commander
 import { pathWithHome } from '../base/flags/home-path.ts';
 import { withoutPasswords } from '../base/log/disclosure.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
-import { EXIT_OK, EXIT_USAGE } from '../terminal/process/exit-codes.ts';
+import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../terminal/process/exit-codes.ts';
 import { examplesText, HELP_COLUMNS } from '../terminal/process/help-layout.ts';
 import type { DevOptions } from './dev/dev-options.ts';
 import { DEV_CHOICES, devPortLines } from './dev/dev-ports.ts';
@@ -48,6 +48,7 @@ function memberProgram(): Command {
 }
 
 export async function runCommandLine(argv: readonly string[]): Promise<void> {
+  process.stdout.on('error', exitIfUnread);
   const [first, ...rest] = argv.slice(2);
   const own = memberProgram();
   const isOwn = own.commands.some((command) => command.name() === first);
@@ -66,6 +67,13 @@ export async function runCommandLine(argv: readonly string[]): Promise<void> {
     if (!(error instanceof CommanderError)) throw error;
     process.exitCode = error.exitCode === 0 ? EXIT_OK : EXIT_USAGE;
   }
+}
+
+/** A reader such as `head` may leave early. A command that listens for the error handles it itself. */
+function exitIfUnread(error: NodeJS.ErrnoException): void {
+  if (process.stdout.listenerCount('error') > 1) return;
+  if (error.code !== 'EPIPE') throw error;
+  process.exit(EXIT_FAILED);
 }
 
 /** The width of the terminal, but at most HELP_COLUMNS. */

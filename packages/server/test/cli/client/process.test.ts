@@ -100,4 +100,6 @@ test('a reader that leaves early causes no error message', async (context) => {
   await run(context, [endpoint, 'put', 'process/b', 'x']);
   for (const line of ['completion bash', 'get --prefix ""', 'nothing 2>&1'])
     assert.equal((await shell(`synod ${line} | head -c 1`)).stderr, '');
+  for (const line of ['dev --help', 'version', 'postgres --help'])
+    assert.equal((await shell(`synod ${line} | true`)).stderr, '', line);
 });
