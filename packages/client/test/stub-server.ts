@@ -156,6 +156,7 @@ const MESSAGES = {
   MemberUpdate: 'MemberUpdate',
   MemberPromote: 'MemberPromote',
   Defragment: 'Defragment',
+  HashKV: 'HashKV',
   AuthStatus: 'AuthStatus',
 };
 const REQUESTS = both(MESSAGES, 'Request');

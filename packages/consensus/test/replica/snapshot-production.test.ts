@@ -3,7 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StateImage } from '../../src/core/ports.ts';
 import { MemoryDisk } from '../../src/journal/memory-disk.ts';
-import { SNAPSHOT_BYTES_PER_SYNC, SNAPSHOT_WRITING_BYTES_MAX } from '../../src/replica/limits.ts';
+import {
+  BUSY_SNAPSHOT_BYTES_PER_SYNC,
+  SNAPSHOT_BYTES_PER_SYNC,
+  SNAPSHOT_WRITING_BYTES_MAX,
+} from '../../src/replica/limits.ts';
 import {
   readWholeFile,
   type SealResult,
@@ -90,6 +94,17 @@ test('a file is written in turns, no faster than the disk accepts it, and synced
   });
   bench.settle();
   assert.equal(bytes, pieces * PIECE_BYTES);
+});
+
+test('a file is synced in smaller steps beside clients', () => {
+  const syncs = [true, false].map((isQuiet) => {
+    const bench = new Bench();
+    Object.assign(bench.clock, { isQuiet: () => isQuiet });
+    bench.begin((3 * BUSY_SNAPSHOT_BYTES_PER_SYNC) / PIECE_BYTES);
+    bench.settle();
+    return bench.disk.syncs;
+  });
+  assert.deepEqual(syncs, [1, 4]);
 });
 
 test('a full disk ends the production with that reason, and the image is closed', () => {

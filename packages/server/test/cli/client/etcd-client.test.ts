@@ -63,15 +63,16 @@ test('a call that needs no leader also says that the client has other endpoints'
   assert.deepEqual([headers['hasleader'], headers['synod-has-others']], [undefined, 'true']);
 });
 
-test('defrag has a deadline only if --command-timeout is given', async (context) => {
-  const stub = await StubServer.start(context, () => DONE);
-  for (const flags of [[], ['--command-timeout=9s']])
-    await run([`--endpoints=${stub.endpoint}`, ...flags, 'defrag']);
-  assert.deepEqual(
-    stub.calls.map(({ headers }) => 'grpc-timeout' in headers),
-    [false, true],
-  );
-});
+for (const command of ['defrag', 'endpoint hashkv'])
+  test(`${command} has a deadline only if --command-timeout is given`, async (context) => {
+    const stub = await StubServer.start(context, () => DONE);
+    for (const flags of [[], ['--command-timeout=9s']])
+      await run([`--endpoints=${stub.endpoint}`, ...flags, ...command.split(' ')]);
+    assert.deepEqual(
+      stub.calls.map(({ headers }) => 'grpc-timeout' in headers),
+      [false, true],
+    );
+  });
 
 test('a last try without time to connect does not hide why the member has refused', async (context) => {
   const text = 'the group has no quorum';
