@@ -166,7 +166,10 @@ export class LmdbEnvironment implements BackendReader {
     this.sum = this.sumOfRows();
   }
 
-  /** @returns the error of a background sync that is still running. A known error is thrown. */
+  /**
+   * Throws if a write was lost. The local file systems of Linux report the loss to every open descriptor: see fsync(2).
+   * @returns the error of a background sync that is still running, for systems that report it only once
+   */
   syncNow(): Promise<Error | undefined> {
     if (this.fillError !== undefined) throw this.fillError;
     this.writeFilling();
