@@ -27,7 +27,9 @@ export function sourceFiles(pattern: string): SourceFile[] {
 export const shipped = sourceFiles('packages/*/src/**/*.{ts,tsx}');
 export const everything = [
   ...shipped,
-  ...sourceFiles('packages/*/{test,harness,bench,fuzz,interop,nemesis,drill,crash-images,site}/**/*.ts'),
+  ...sourceFiles(
+    'packages/*/{test,harness,bench,fuzz,interop,nemesis,drill,crash-images,explore,site}/**/*.ts',
+  ),
   ...sourceFiles('scripts/**/*.ts'),
 ];
 

@@ -45,7 +45,7 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
       name: 'searches',
       isBackground: true,
       onlyComputes: true,
-      steps: steps('npm test -- --kind searches', 'npm test -- --long test/world/'),
+      steps: steps('npm test -- --kind searches', 'npm test -- --long test/world/', 'npm run explore'),
     },
     {
       name: 'drills',
@@ -80,6 +80,8 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
       stepsAtOnce: 2,
       steps: steps(
         'npm test -- --kind searches',
+        'npm run explore',
+        'npm run explore -- --deep --jobs 1',
         ...selectedFiles({ words: [], kind: 'long', pure: true }).map((file) => `npm test -- --long ${file}`),
         ...PROTOCOLS.map((protocol) => `npm run sim -- --connectivity --protocol ${protocol}`),
       ),

@@ -3,7 +3,8 @@ import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
-import { Argument, Command, InvalidArgumentError } from 'commander';
+import { Argument, Command } from 'commander';
+import { wholeNumber } from '../harness/whole-number.ts';
 import { fuzz, judgeWithCost } from './engine.ts';
 import { TARGETS } from './target-list.ts';
 
@@ -62,9 +63,4 @@ function printRow(
     (ms / 1000).toFixed(1).padStart(9),
   ];
   process.stdout.write(`${cells.join('')}\n`);
-}
-
-function wholeNumber(text: string): number {
-  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('It must be a whole number from 1.');
-  return Number(text);
 }

@@ -1,0 +1,95 @@
+/** Replays a counter-example on fresh cores, and tells it: as frames for the playground, as a transcript and as a link. */
+import { PLAYGROUND_LINK_VERSION } from '../run/replay.ts';
+import { type ExplorerSetup, type MemberView, namesOf, type SentMessage } from './model.ts';
+import { ExplorerRun, ImpossibleStep, type TakenMove } from './run.ts';
+
+/** A step, and the members after it. The first frame shows the start. */
+export interface RunFrame {
+  readonly says: string;
+  readonly received: SentMessage | undefined;
+  readonly events: readonly string[];
+  readonly views: readonly MemberView[];
+  /** The rule that the step breaks. It ends the run. */
+  readonly failure: string | undefined;
+}
+
+/** `$` stands for the members that the move names. */
+const VERBS: Readonly<Record<string, string>> = {
+  campaign: 'times out and campaigns',
+  stall: 'stalls and steps down',
+  tick: 'gets a tick of its clock',
+  propose: 'gets a write from a client',
+  read: 'gets a read from a client',
+  transfer: 'is asked to hand over to $',
+  change: 'is asked to change the voters to $',
+  unreachable: 'loses its connection to $',
+  snapshotSent: 'hears that its snapshot has reached $',
+  snapshotLost: 'hears that its snapshot for $ has failed',
+  trim: 'takes a snapshot and trims its log',
+  sync: 'syncs its oldest write',
+  syncAll: 'syncs all its writes',
+  apply: 'finishes applying',
+  crash: 'crashes and starts again',
+  restart: 'crashes and starts again, with its state machine intact',
+};
+
+/** Only a healing has more. */
+const EVENTS_MAX = 12;
+
+/** @throws ImpossibleStep */
+export function replay(setup: ExplorerSetup, steps: readonly string[]): RunFrame[] {
+  const run = new ExplorerRun(setup);
+  const play = (act: () => void) => {
+    let failure: string | undefined;
+    try {
+      act();
+    } catch (error) {
+      if (error instanceof ImpossibleStep) throw error;
+      failure = (error as Error).message.replace(/^(it must hold that )([A-Z]\d[^:]*: )/, '$2$1');
+    }
+    return { received: undefined, events: [], views: run.members.map((member) => member.view()), failure };
+  };
+  const frames: RunFrame[] = [
+    { ...play(() => run.playScript()), says: setup.scenario.start?.says ?? 'The cluster is new.' },
+  ];
+  for (const step of steps) {
+    if (frames.at(-1)!.failure !== undefined) break;
+    const before = run.taken.length;
+    const frame = play(() => run.take(step));
+    const events = run.taken
+      .slice(before)
+      .flatMap((taken) => taken.events)
+      .slice(-EVENTS_MAX);
+    const [group = '', verb] = step.split('-');
+    frames.push({
+      ...frame,
+      events,
+      ...(verb === 'heal' ? { says: `The faults of ${namesOf(group)} stop.` } : describe(run.taken.at(-1)!)),
+    });
+  }
+  return frames;
+}
+
+export function transcriptOf(frames: readonly RunFrame[]): string[] {
+  return frames.flatMap(({ says, received, events, failure }, number) => [
+    `${String(number).padStart(2)}  ${says}`,
+    ...[...(received ? [received.text] : []), ...events].map((line) => `      ${line}`),
+    ...(failure === undefined ? [] : [`Broken: ${failure}`]),
+  ]);
+}
+
+/** The part of the link that follows the playground's address. */
+export function runFragment(
+  { scenario, mutant, seeksLostWrite }: ExplorerSetup,
+  steps: readonly string[],
+): string {
+  const options = (mutant ? `&mutant=${mutant.name}` : '') + (seeksLostWrite ? '&until=lost-write' : '');
+  return `#/run?v=${PLAYGROUND_LINK_VERSION}&scenario=${scenario.name}${options}&steps=${steps.join('.')}`;
+}
+
+function describe({ place, move }: TakenMove) {
+  if (typeof move !== 'string')
+    return { says: `m${place} receives ${move.message.kind} from m${move.from}.`, received: move };
+  const [verb = '', places = ''] = move.split('-');
+  return { says: `m${place} ${VERBS[verb]!.replace('$', namesOf(places))}.` };
+}
