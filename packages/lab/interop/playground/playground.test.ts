@@ -5,10 +5,12 @@ import { readFileSync } from 'node:fs';
 import { after, afterEach, test } from 'node:test';
 import { readFigures } from '../../../playground/site/read-figures.ts';
 import { STORIES } from '../../../playground/src/stories/catalogue.ts';
+import { RULE_LESSONS } from '../../../playground/src/stories/rule-lessons.ts';
 import { collectProblems } from '../../harness/chromium.ts';
 import { SYNOD_MAIN } from '../../harness/paths.ts';
 import { openPlayground } from './site.ts';
 
+const EXPLORE_MAIN = `${import.meta.dirname}/../../explore/main.ts`;
 const PINNED_FILE = new URL('../../../simulator/test/world/trace-hashes.txt', import.meta.url);
 
 const { page, url, close } = await openPlayground();
@@ -138,6 +140,39 @@ test('the links that `synod sim` prints for a failing seed open at the failure',
   }
 });
 
+/** Presses Enter for each step. @returns the failure, which only the last step may show */
+async function stepThrough(): Promise<string> {
+  const next = page.getByRole('button', { name: /^Run step 1 of/ });
+  const steps = Number((await next.textContent())!.split(' ').at(-1));
+  await next.focus();
+  for (let step = 1; step <= steps; step++) {
+    assert.equal(await page.getByRole('alert').count(), 0);
+    await page.keyboard.press('Enter');
+    await page.locator(`.steps [data-number="${step}"]`).waitFor();
+  }
+  return (await page.getByRole('alert').textContent())!;
+}
+
+for (const mutant of ['pulled-without-matching', 'stale-promises-counted', 'content-for-ever'])
+  test(`the link that the explorer prints for ${mutant} steps through its transcript`, async () => {
+    const { stdout } = spawnSync(process.execPath, [EXPLORE_MAIN, '--mutant', mutant], { encoding: 'utf8' });
+    await visit(/#\/run\S+/.exec(stdout)![0]);
+    assert.equal(await stepThrough(), `${/^Broken: (.*)/m.exec(stdout)![1]}.`);
+    const told = [...stdout.matchAll(/^[ \d]\d {2}(.*)/gm)].map(([, says]) => says);
+    assert.deepEqual(await page.locator('.steps p:first-child').allTextContents(), told);
+  });
+
+for (const { rule, reason } of RULE_LESSONS)
+  test(`a write is lost without the rule "${rule}", and none with it`, async () => {
+    await visit('#/why');
+    await page.getByText(rule).click();
+    assert.match(await stepThrough(), /^A write is lost/);
+    await page.getByText(reason).waitFor();
+    await button('Rule on').click();
+    await page.getByText('No write is lost').waitFor();
+    assert.equal(await page.getByRole('alert').count(), 0);
+  });
+
 test('a wrong link says what is wrong, as text', async () => {
   await visit('#/sandbox?members=<b>9</b>');
   assert.match((await page.getByRole('alert').textContent())!, /from 3 to 7, not “<b>9<\/b>”/);
@@ -175,6 +210,8 @@ test('no page is wider than a small phone', async () => {
     '#/story/stale-read',
     '#/sandbox?protocol=both&members=7&at=900',
     '#/seed?seed=14',
+    '#/why',
+    '#/why/older-terms-counted',
   ]) {
     await visit(fragment);
     assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 320, fragment);

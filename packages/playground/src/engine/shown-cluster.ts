@@ -31,7 +31,17 @@ export interface ClusterNotice {
 
 export type LinkCondition = 'working' | 'slow' | 'cut';
 
-export abstract class ShownCluster {
+/** What the ring and the table of logs draw. */
+export interface DrawnCluster {
+  readonly words: (typeof PROTOCOL_WORDS)[ProtocolName];
+  readonly members: readonly ShownMember[];
+  cell(place: number, index: number): LogCell | undefined;
+  link(from: number, to: number): LinkCondition;
+  /** The member's state machine in a few words. */
+  stateOf(place: number): string;
+}
+
+export abstract class ShownCluster implements DrawnCluster {
   readonly world: World;
   readonly protocol: ProtocolName;
   readonly hasPlantedBug: boolean;
@@ -62,7 +72,7 @@ export abstract class ShownCluster {
     };
   }
 
-  get words(): (typeof PROTOCOL_WORDS)[ProtocolName] {
+  get words(): DrawnCluster['words'] {
     return PROTOCOL_WORDS[this.protocol];
   }
 
@@ -133,7 +143,6 @@ export abstract class ShownCluster {
     return network.lagMs(from, to) > 0 ? 'slow' : 'working';
   }
 
-  /** The member's state machine in a few words. */
   abstract stateOf(place: number): string;
 
   /** @throws RuleBroken */

@@ -58,7 +58,7 @@ export function Messages({ cluster, isMoving }: { cluster: ShownCluster; isMovin
   );
 }
 
-function Feed({ title, empty, rows }: { title: string; empty: string; rows: ComponentChild[] }) {
+export function Feed({ title, empty, rows }: { title: string; empty: string; rows: ComponentChild[] }) {
   return (
     <div class="feed">
       <h3>{title}</h3>

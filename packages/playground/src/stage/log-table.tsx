@@ -1,13 +1,11 @@
 /** The newest entries of every member's log, one member a row, and what each has applied. */
-import type { ShownCluster, ShownMember } from '../engine/shown-cluster.ts';
+import type { DrawnCluster, ShownMember } from '../engine/shown-cluster.ts';
 import { roundStyle } from './format.ts';
 
-const COLUMNS = 7;
-
-export function LogTable({ cluster }: { cluster: ShownCluster }) {
+export function LogTable({ cluster, columns = 7 }: { cluster: DrawnCluster; columns?: number }) {
   const { members } = cluster;
-  const last = Math.max(COLUMNS, ...members.map(({ lastIndex }) => lastIndex));
-  const indexes = Array.from({ length: COLUMNS }, (_, i) => last - COLUMNS + 1 + i);
+  const last = Math.max(columns, ...members.map(({ lastIndex }) => lastIndex));
+  const indexes = Array.from({ length: columns }, (_, i) => last - columns + 1 + i);
   return (
     <table class="logs" aria-label="Logs">
       <thead>
@@ -41,7 +39,7 @@ export function LogTable({ cluster }: { cluster: ShownCluster }) {
   );
 }
 
-function Cell({ cluster, member, index }: { cluster: ShownCluster; member: ShownMember; index: number }) {
+function Cell({ cluster, member, index }: { cluster: DrawnCluster; member: ShownMember; index: number }) {
   if (index <= member.trimmedIndex)
     return (
       <td class="empty" title="In the snapshot">

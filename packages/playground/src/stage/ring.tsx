@@ -1,7 +1,6 @@
 /** The picture of a cluster: members in a ring, the links between them, and their messages. */
-import type { Player } from '../engine/player.ts';
-import type { ShownCluster, ShownMember } from '../engine/shown-cluster.ts';
-import { FlightLayer } from './flight-layer.tsx';
+import type { ComponentChildren } from 'preact';
+import type { DrawnCluster, ShownMember } from '../engine/shown-cluster.ts';
 import { roundStyle, standingOf } from './format.ts';
 import {
   CUT_SHARE,
@@ -20,17 +19,24 @@ export interface MemberSelection {
   readonly select: (place: number) => void;
 }
 
-export interface ClusterProps {
-  readonly cluster: ShownCluster;
-  readonly player: Player;
-  readonly selection: MemberSelection | undefined;
+interface RingProps {
+  readonly cluster: DrawnCluster;
+  readonly selection?: MemberSelection | undefined;
+  /** The messages. */
+  readonly children: ComponentChildren;
 }
 
-export function Ring({ cluster, player, selection }: ClusterProps) {
+export function Ring({ cluster, selection, children }: RingProps) {
   const { members } = cluster;
   const seating = seatingOf(members);
   const links = members.flatMap((one) =>
-    members.filter((other) => areLinked(one, other)).map(({ place }) => ({ from: one.place, to: place })),
+    members
+      .filter((other) => areLinked(one, other))
+      .map(({ place, condition }) => ({
+        from: one.place,
+        to: place,
+        isIdle: condition === 'down' || one.condition === 'down',
+      })),
   );
   const description = members.map((member) => `m${member.place} ${standingOf(member)}`).join(', ');
   return (
@@ -43,7 +49,7 @@ export function Ring({ cluster, player, selection }: ClusterProps) {
           <Seat key={member.place} cluster={cluster} seating={seating} member={member} />
         ))}
       </svg>
-      <FlightLayer cluster={cluster} player={player} />
+      {children}
       {selection &&
         members.map(({ place }) => {
           const { x, y } = seating.seats[place]!;
@@ -73,15 +79,16 @@ function Lane({
   seating,
   from,
   to,
+  isIdle,
 }: {
-  cluster: ShownCluster;
+  cluster: DrawnCluster;
   seating: Seating;
   from: number;
   to: number;
+  isIdle: boolean;
 }) {
   const condition = cluster.link(from, to);
   const lane = laneOf({ from, to }, seating);
-  const isIdle = [from, to].some((place) => cluster.world.servers[place]!.life === undefined);
   const end = lane(condition === 'cut' ? CUT_SHARE : 1);
   return (
     <g class="lane" data-condition={condition} data-idle={isIdle}>
@@ -96,7 +103,7 @@ function Seat({
   seating,
   member,
 }: {
-  cluster: ShownCluster;
+  cluster: DrawnCluster;
   seating: Seating;
   member: ShownMember;
 }) {

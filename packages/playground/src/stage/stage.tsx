@@ -2,9 +2,11 @@
 import { HandCluster } from '../engine/hand-cluster.ts';
 import type { MessageFamily } from '../engine/message-kinds.ts';
 import type { Player } from '../engine/player.ts';
+import type { ShownCluster } from '../engine/shown-cluster.ts';
 import { Messages, Notices, Requests } from './feeds.tsx';
+import { FlightLayer } from './flight-layer.tsx';
 import { LogTable } from './log-table.tsx';
-import { type ClusterProps, type MemberSelection, Ring } from './ring.tsx';
+import { type MemberSelection, Ring } from './ring.tsx';
 
 const FAMILY_NAMES: Readonly<Record<MessageFamily, string>> = {
   write: 'write',
@@ -51,7 +53,15 @@ export function Stage({ player, selection }: { player: Player; selection?: Membe
   );
 }
 
-function ClusterCard({ cluster, player, selection }: ClusterProps) {
+function ClusterCard({
+  cluster,
+  player,
+  selection,
+}: {
+  cluster: ShownCluster;
+  player: Player;
+  selection: MemberSelection | undefined;
+}) {
   const { leader, words, failure } = cluster;
   const title = `${words.title}${cluster.hasPlantedBug ? ' with a planted bug' : ''}`;
   return (
@@ -68,7 +78,9 @@ function ClusterCard({ cluster, player, selection }: ClusterProps) {
         </p>
       )}
       <div class="cluster-body">
-        <Ring cluster={cluster} player={player} selection={selection} />
+        <Ring cluster={cluster} selection={selection}>
+          <FlightLayer cluster={cluster} player={player} />
+        </Ring>
         <div class="records">
           <LogTable cluster={cluster} />
           {cluster instanceof HandCluster && <Requests requests={cluster.client.requests} />}
