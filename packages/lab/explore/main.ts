@@ -5,6 +5,7 @@ import { availableParallelism, totalmem } from 'node:os';
 import type { ExplorerScenario } from '@synod/simulator/explorer/model.ts';
 import { CORE_MUTANTS, mutantNamed, scenarioThatFinds } from '@synod/simulator/explorer/planted-bugs.ts';
 import { DEEP_SCENARIOS, SCENARIOS } from '@synod/simulator/explorer/scenarios.ts';
+import { checkBudgets } from '@synod/simulator/explorer/search.ts';
 import { Command, Option } from 'commander';
 import { wholeNumber } from '../harness/whole-number.ts';
 import { count, describeBounds, judge } from './report.ts';
@@ -43,7 +44,14 @@ const options = command.opts<{
   jobs?: number;
 }>();
 
+// The reader of a pipe has left.
+process.stdout.on('error', () => process.exit(1));
 const jobs = chosenJobs();
+try {
+  for (const { scenario } of jobs) checkBudgets(scenario);
+} catch (error) {
+  command.error((error as Error).message);
+}
 if (options.list) list();
 else await runAll();
 
@@ -70,7 +78,7 @@ function chosenJobs(): SearchJob[] {
   for (const word of words)
     if (!offered.some(({ name }) => name.includes(word)))
       command.error(
-        `With these options, no scenario has “${word}” in its name. Choose from: ${offered.map(({ name }) => name).join(', ')}`,
+        `With these options, no scenario has “${word}” in its name. See --list. The deep scenarios need --deep.`,
       );
   const isChosen = ({ scenario }: SearchJob): boolean =>
     words.length === 0 || words.some((word) => scenario.name.includes(word));

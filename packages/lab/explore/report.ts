@@ -43,7 +43,7 @@ export function describeBounds(scenario: ExplorerScenario): string[] {
   return [
     `    bounds   ${cluster.filter(Boolean).join('; ')}`,
     ...(start ? [`    start    ${start.says}`] : []),
-    `    moves    ${budgets.join('; ')}`,
+    `    moves    ${budgets.join('; ') || 'only deliveries'}`,
     ...(heals ? [`    heals    with ${heals.map(namesOf).join('; with ')}`] : []),
   ];
 }
@@ -82,7 +82,7 @@ export function judge(
     lines.push(`    No write is lost here. To try all scenarios, add the word ${scenario.protocol}.`);
   if (verdict === 'empty')
     lines.push(
-      `    No run has these events: ${news.unreached.join('; ')}. A core is stuck, or the scenario needs larger budgets.`,
+      `    No run has these events or moves: ${news.unreached.join('; ')}. A core is stuck, or the scenario needs larger budgets.`,
     );
   if (frames !== undefined)
     lines.push(

@@ -2,15 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runFragment } from '@synod/simulator/explorer/counter-example.ts';
-import { mutantNamed } from '@synod/simulator/explorer/planted-bugs.ts';
-import { scenarioNamed } from '@synod/simulator/explorer/scenarios.ts';
 import { StateSearch } from '@synod/simulator/explorer/search.ts';
 import { readRunLink } from '../src/links/run-link.ts';
+import { setupOf } from '../src/stories/lesson-setup.ts';
 import { RULE_LESSONS } from '../src/stories/rule-lessons.ts';
 
-for (const { rule, mutant, scenario } of RULE_LESSONS)
-  test(`a write is lost without the rule "${rule}", and a link replays the loss`, () => {
-    const setup = { scenario: scenarioNamed(scenario)!, mutant: mutantNamed(mutant), seeksLostWrite: true };
+for (const lesson of RULE_LESSONS)
+  test(`a write is lost without the rule "${lesson.rule}", and a link replays the loss`, () => {
+    const setup = setupOf(lesson, false);
     const steps = new StateSearch(setup).advance().counterExample!;
     const { frames } = readRunLink(runFragment(setup, steps).replace('#/run', ''));
     assert.match(frames[steps.length]!.failure!, /^A write is lost/);

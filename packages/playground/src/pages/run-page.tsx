@@ -1,13 +1,12 @@
 /** A counter-example, step by step. It comes from a link, or from a search that runs in this page. */
 import { type RunFrame, replay } from '@synod/simulator/explorer/counter-example.ts';
 import type { ExplorerScenario, ExplorerSetup } from '@synod/simulator/explorer/model.ts';
-import { mutantNamed } from '@synod/simulator/explorer/planted-bugs.ts';
-import { scenarioNamed } from '@synod/simulator/explorer/scenarios.ts';
 import { explore, type SearchReport } from '@synod/simulator/explorer/search.ts';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { readRunLink } from '../links/run-link.ts';
 import { FrameStage } from '../stage/frame-stage.tsx';
+import { setupOf } from '../stories/lesson-setup.ts';
 import type { RuleLesson } from '../stories/rule-lessons.ts';
 import { Choice } from './choice.tsx';
 
@@ -20,10 +19,9 @@ const SWITCH = [
 
 export function RunPage({ query }: { query: string }) {
   const [{ setup, frames }] = useState(() => readRunLink(query));
-  const ending = frames.at(-1)!.failure === undefined && <p class="callout">This run breaks no rule.</p>;
   return (
-    <Steps scenario={setup.scenario} frames={frames} ending={ending}>
-      <h1>A counter-example</h1>
+    <Steps scenario={setup.scenario} frames={frames}>
+      <h1>{frames.at(-1)!.failure === undefined ? 'This run breaks no rule' : 'A counter-example'}</h1>
       <p class="muted">{setup.mutant ? `The planted bug: ${setup.mutant.what}.` : 'No bug is planted.'}</p>
     </Steps>
   );
@@ -31,15 +29,7 @@ export function RunPage({ query }: { query: string }) {
 
 export function LessonPage({ lesson }: { lesson: RuleLesson }) {
   const [isOn, setOn] = useState(false);
-  const mutant = mutantNamed(lesson.mutant)!;
-  const setup = useMemo(
-    () => ({
-      scenario: scenarioNamed(lesson.scenario)!,
-      mutant: isOn ? undefined : mutant,
-      seeksLostWrite: true,
-    }),
-    [lesson, mutant, isOn],
-  );
+  const setup = useMemo(() => setupOf(lesson, isOn), [lesson, isOn]);
   const report = useSearch(setup);
   const steps = report?.verdict === 'broken' ? report.counterExample : undefined;
   const frames = useMemo(() => replay(setup, steps ?? []), [setup, steps]);
@@ -53,7 +43,7 @@ export function LessonPage({ lesson }: { lesson: RuleLesson }) {
   return (
     <Steps scenario={setup.scenario} frames={frames} ending={ending}>
       <h1>{lesson.rule}</h1>
-      <p class="muted">Without this rule, {mutant.what}.</p>
+      <p class="muted">Without this rule, {lesson.mistake}</p>
       <Choice label="Rule" value={isOn} options={SWITCH} choose={setOn} />
       <div role="status">{describe(report)}</div>
     </Steps>
@@ -86,7 +76,7 @@ interface StepsProps {
   readonly scenario: ExplorerScenario;
   readonly frames: readonly RunFrame[];
   /** Shown after the last step. */
-  readonly ending: ComponentChildren;
+  readonly ending?: ComponentChildren;
   /** The heading. */
   readonly children: ComponentChildren;
 }

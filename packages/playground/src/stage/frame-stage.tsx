@@ -111,6 +111,7 @@ function drawn(scenario: ExplorerScenario, { views }: RunFrame): DrawnCluster {
       return entry && { text: brief(entry.value), round: entry.round, isCommitted: index <= commitIndex };
     },
     link: (from, to) => (isLinkCut(scenario, { from, to }) ? 'cut' : 'working'),
-    stateOf: (place) => views[place]!.applied.filter((value) => !/^(no-op|voters)/.test(value)).join(' '),
+    stateOf: (place) =>
+      views[place]!.applied.filter((value) => !/^(no-op|voters)/.test(value)).join(' ') || 'no write',
   };
 }

@@ -14,12 +14,14 @@ import {
   type PaxosCore,
   type PeerMessage,
   type RaftCore,
+  type SnapshotMeta,
   simpleMembership,
   type Ticket,
 } from '@synod/consensus';
 import { SeededRandom } from '../random/seeded-random.ts';
 import {
   type CoreProtocol,
+  describeMembership,
   describeMessage,
   type ExploredDisk,
   IDS,
@@ -187,7 +189,6 @@ export class CoreMember implements ExploredMember {
       restart: () => this.crash(Math.max(this.keptIndex, core.state.appliedIndex)),
       heal: () => this.heal(),
     };
-    assert(verb in verbs, `“${move}” names a move, or a message that was sent`);
     verbs[verb]!();
   }
 
@@ -242,9 +243,19 @@ export class CoreMember implements ExploredMember {
   }
 
   private trim(): void {
-    const index = this.core.state.appliedIndex;
-    this.storeSnapshot(this.core.snapshotMeta(index));
-    this.step({ kind: 'trim', index });
+    this.storeSnapshot(this.takeSnapshot());
+    this.step({ kind: 'trim', index: this.disk.snapshot.index });
+  }
+
+  private takeSnapshot(): SnapshotMeta {
+    const meta = this.core.snapshotMeta(this.core.state.appliedIndex);
+    const change = this.machine.slice(0, meta.index).findLast((value) => value.startsWith('voters'));
+    const inForce = change?.replace(/ of term.*/, '') ?? describeMembership(this.disk.snapshot.membership);
+    assert(
+      describeMembership(meta.membership) === inForce,
+      'R17: a snapshot has the membership of its index',
+    );
+    return meta;
   }
 
   private apply(): void {
@@ -287,7 +298,7 @@ export class CoreMember implements ExploredMember {
     }
   }
 
-  private storeSnapshot(meta: ExploredDisk['snapshot']): void {
+  private storeSnapshot(meta: SnapshotMeta): void {
     this.disk.snapshot = meta;
     this.disk.values = this.machine.slice(0, meta.index);
     this.disk.entries.fill(undefined, 0, meta.index + 1);
@@ -322,7 +333,7 @@ export class CoreMember implements ExploredMember {
       case 'sendSnapshot': {
         // Only a state machine that stands at the core's applied index can make a snapshot.
         if (this.isRestoring || this.keptIndex > this.core.state.appliedIndex) return;
-        const meta = this.core.snapshotMeta(this.core.state.appliedIndex);
+        const meta = this.takeSnapshot();
         this.send(effect.to, effect.install(meta), this.machine.slice(0, meta.index));
         return;
       }
@@ -333,6 +344,10 @@ export class CoreMember implements ExploredMember {
         assert(
           !this.isRestoring && snapshot?.length === effect.meta.index,
           'R17: a member restores one snapshot at a time, the one that arrived',
+        );
+        assert(
+          this.core.status().membership === effect.meta.membership,
+          'R17: a snapshot puts its membership in force',
         );
         this.isRestoring = true;
         this.machine = snapshot;

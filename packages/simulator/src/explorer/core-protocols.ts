@@ -28,7 +28,7 @@ import type { RaftMessage } from '@synod/consensus/raft/messages.ts';
 import { decodeHardState as decodeVote } from '@synod/consensus/raft/state.ts';
 import { quorumSizes } from '../checkers/paxos/run-record.ts';
 import { checkChangeAllowed, noteMembershipChange } from '../checkers/raft/memberships.ts';
-import type { CountedQuorum, ExplorerScenario, MemberClaim } from './model.ts';
+import { type CountedQuorum, type ExplorerScenario, type MemberClaim, namesOf } from './model.ts';
 
 /** What a crash leaves. */
 export interface ExploredDisk {
@@ -215,12 +215,13 @@ function contentOf({ kind, payload }: Entry): string {
   return kind === 'noop' ? 'no-op' : String.fromCharCode(...payload);
 }
 
-/** Such as `voters 12&012`, which is joint. */
-function describeMembership({ voters, outgoingVoters, learners, learnersNext }: Membership): string {
-  const part = (prefix: string, ids: readonly MemberId[]): string =>
-    ids.length === 0 ? '' : prefix + ids.map(placeOf).join('');
+export function describeMembership({ voters, outgoingVoters, learners, learnersNext }: Membership): string {
+  const part = (title: string, ids: readonly MemberId[]): string =>
+    ids.length === 0 ? '' : `${title} (${namesOf(ids.map(placeOf))})`;
   return (
-    part('voters ', voters) + part('&', outgoingVoters) + part(' learners ', [...learners, ...learnersNext])
+    part('voters', voters) +
+    part(', old voters', outgoingVoters) +
+    part(' learners', [...learners, ...learnersNext])
   );
 }
 

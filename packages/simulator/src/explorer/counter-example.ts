@@ -1,6 +1,6 @@
 /** Replays a counter-example on fresh cores, and tells it: as frames for the playground, as a transcript and as a link. */
 import { PLAYGROUND_LINK_VERSION } from '../run/replay.ts';
-import { type ExplorerSetup, type MemberView, namesOf, type SentMessage } from './model.ts';
+import { type ExplorerSetup, type MemberView, namesOf, type SentMessage, VERBS } from './model.ts';
 import { ExplorerRun, ImpossibleStep, type TakenMove } from './run.ts';
 
 /** A step, and the members after it. The first frame shows the start. */
@@ -12,26 +12,6 @@ export interface RunFrame {
   /** The rule that the step breaks. It ends the run. */
   readonly failure: string | undefined;
 }
-
-/** `$` stands for the members that the move names. */
-const VERBS: Readonly<Record<string, string>> = {
-  campaign: 'times out and campaigns',
-  stall: 'stalls and steps down',
-  tick: 'gets a tick of its clock',
-  propose: 'gets a write from a client',
-  read: 'gets a read from a client',
-  transfer: 'is asked to hand over to $',
-  change: 'is asked to change the voters to $',
-  unreachable: 'loses its connection to $',
-  snapshotSent: 'hears that its snapshot has reached $',
-  snapshotLost: 'hears that its snapshot for $ has failed',
-  trim: 'takes a snapshot and trims its log',
-  sync: 'syncs its oldest write',
-  syncAll: 'syncs all its writes',
-  apply: 'finishes applying',
-  crash: 'crashes and starts again',
-  restart: 'crashes and starts again, with its state machine intact',
-};
 
 /** Only a healing has more. */
 const EVENTS_MAX = 12;
@@ -87,9 +67,11 @@ export function runFragment(
   return `#/run?v=${PLAYGROUND_LINK_VERSION}&scenario=${scenario.name}${options}&steps=${steps.join('.')}`;
 }
 
-function describe({ place, move }: TakenMove) {
+function describe({ place, move, events: own, sent }: TakenMove) {
+  const kinds = [...new Set(sent.map(({ message }) => message.kind))];
+  const events = kinds.length === 0 ? own : [...own, `m${place} sends ${kinds.join(' and ')}`];
   if (typeof move !== 'string')
-    return { says: `m${place} receives ${move.message.kind} from m${move.from}.`, received: move };
+    return { says: `m${place} receives ${move.message.kind} from m${move.from}.`, received: move, events };
   const [verb = '', places = ''] = move.split('-');
-  return { says: `m${place} ${VERBS[verb]!.replace('$', namesOf(places))}.` };
+  return { says: `m${place} ${VERBS[verb]!.replace('$', namesOf(places))}.`, events };
 }

@@ -133,6 +133,26 @@ export interface ExploredMember {
   healedWith(): number[] | undefined;
 }
 
+/** The verbs of moves, as a transcript tells them. `$` stands for the members that the move names. */
+export const VERBS: Readonly<Record<string, string>> = {
+  campaign: 'times out and campaigns',
+  stall: 'stalls and steps down',
+  tick: 'gets a tick of its clock',
+  propose: 'gets a write from a client',
+  read: 'gets a read from a client',
+  transfer: 'is asked to hand over to $',
+  change: 'is asked to change the voters to $',
+  unreachable: 'loses its connection to $',
+  snapshotSent: 'hears that its snapshot has reached $',
+  snapshotLost: 'hears that its snapshot for $ has failed',
+  trim: 'takes a snapshot and trims its log',
+  sync: 'syncs its oldest write',
+  syncAll: 'syncs all its writes',
+  apply: 'finishes applying',
+  crash: 'crashes and starts again',
+  restart: 'crashes and starts again, with its state machine intact',
+};
+
 /** The clients of m0 write a1 and a2, those of m1 write b1, and so on. */
 export const WRITE_LETTERS = 'abcde';
 

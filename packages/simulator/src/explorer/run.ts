@@ -14,6 +14,7 @@ import {
   type Places,
   placesOf,
   type SentMessage,
+  VERBS,
 } from './model.ts';
 import { SingleDecreeMember } from './single-decree-member.ts';
 
@@ -22,7 +23,7 @@ export interface TakenMove extends MoveOutcome {
   readonly move: MemberMove;
 }
 
-/** A step of a script or a link cannot be taken. */
+/** A step of a link cannot be taken. */
 export class ImpossibleStep extends Error {
   override readonly name = 'ImpossibleStep';
 }
@@ -92,11 +93,11 @@ export class ExplorerRun {
    * - `01-heal` calls `heal`.
    */
   take(step: string, isScripted = false): void {
-    const [places = '', verb, receiver] = step.split('-');
+    const [places = '', verb = '', receiver] = step.split('-');
     const place = Number(places);
     const move = step.slice(places.length + 1);
     const message = this.network.findLast(
-      (sent) => receiver !== undefined && stepName(sent.to, sent).startsWith(step),
+      (sent) => receiver !== undefined && `${stepName(sent.to, sent)}-`.startsWith(`${step}-`),
     );
     if (message !== undefined) this.move(message.to, message);
     else if (!isScripted && !this.isOffered(step, place, move))
@@ -105,7 +106,8 @@ export class ExplorerRun {
     else if (verb === 'deliver') this.settle(places, false);
     else if (verb === 'lose') this.lose(places);
     else if (verb === 'heal') this.heal(places);
-    else this.move(place, move);
+    else if (verb in VERBS) this.move(place, move);
+    else throw new Error(`the script's step “${step}” names neither a move nor a message that was sent`);
     this.checkState();
   }
 

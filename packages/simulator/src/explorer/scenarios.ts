@@ -34,6 +34,16 @@ const TRIMMED = after(
   'm0 leads. m2 has missed a1, which the others have only in snapshots.',
 );
 
+const WITH_LEARNER = {
+  members: 4,
+  voters: '012',
+  start: after(
+    led('0123'),
+    '0-propose 03-settle 1-campaign 12-settle 1-propose 12-settle 0123-lose',
+    'Only the old leader m0 and the learner m3 have a1. m1 has taken over, and has committed b1 with m2.',
+  ),
+};
+
 /** Raft with pre-vote: the candidate wins with these votes. Nothing else is delivered. */
 function elected(candidate: number, voters: Places): string {
   const round = (kind: string) =>
@@ -59,6 +69,15 @@ const BOTH: Table = {
   },
   rivals: {
     budgets: { '0-campaign': 1, '1-campaign': 1, '012-crash': 1 },
+    caps: { round: 2 },
+    reaches: ['m0 is leader', 'm1 is leader'],
+  },
+  'late-votes': {
+    start: {
+      script: '0-campaign 012-settle 12-lose',
+      says: 'm0 leads. The answers that elected it may arrive again.',
+    },
+    budgets: { '0-campaign': 1, '1-campaign': 1 },
     caps: { round: 2 },
     reaches: ['m0 is leader', 'm1 is leader'],
   },
@@ -118,6 +137,16 @@ const BOTH: Table = {
     budgets: { '2-campaign': 1, '2-tick': 1, '0-tick': 1 },
     reaches: ['m0 replaces a1', 'm0 applies b1'],
   },
+  'late-acknowledgements': {
+    slowDisks: '0',
+    start: after(
+      LED,
+      '0-propose 01-deliver 0-crash 12-lose',
+      'The leader m0 has lost a1 in a crash. m1 has a1, and its acknowledgement may arrive again.',
+    ),
+    budgets: { '0-campaign': 1, '0-propose': 1 },
+    reaches: ['m1 replaces a1', 'm0 applies a2'],
+  },
   restarts: {
     start: LAGGING,
     budgets: { '01-restart': 2, '12-campaign': 1 },
@@ -149,6 +178,26 @@ const BOTH: Table = {
     limits: ONE_WAITING_READ,
     reaches: ['m0 fails a read'],
   },
+  'past-life-confirmations': {
+    start: after(
+      LED,
+      '0-read 0-heartbeat-1 0-crash 0-campaign 012-settle 1-campaign 12-settle 1-propose 12-settle 12-lose',
+      'm0 began a read, crashed and was elected again. The confirmation of that read may still arrive. m1 has since committed b1 with m2.',
+    ),
+    cutLinks: ['12'],
+    caps: { readRound: 1 },
+    limits: ONE_WAITING_READ,
+    budgets: { '0-read': 1 },
+    reaches: ['m0 fails a read'],
+  },
+  'learner-reads': {
+    ...WITH_LEARNER,
+    budgets: { '03-read': 2 },
+    caps: { readRound: 2 },
+    limits: ONE_WAITING_READ,
+    cutLinks: ['02'],
+    reaches: ['m0 fails a read'],
+  },
   'follower-reads': {
     cutLinks: ['02'],
     start: LED,
@@ -162,6 +211,15 @@ const BOTH: Table = {
     budgets: { '0-transfer-1': 1, '01-propose': 1 },
     reaches: ['m1 acts on timeoutNow', 'm0 applies b1'],
     heals: ['012'],
+  },
+  'late-hand-over': {
+    start: after(
+      LED,
+      `0-transfer-1 ${'0-tick '.repeat(10)} 0-propose 02-settle 02-lose`,
+      'm0 gave up a hand-over to m1, and has committed a1 with m2. Its messages to m1 are still under way.',
+    ),
+    budgets: {},
+    reaches: ['m1 acts on timeoutNow', 'm1 is leader'],
   },
   'hanging-disk': {
     hasTimers: true,
@@ -196,7 +254,7 @@ const BOTH: Table = {
     voters: '0',
     slowDisks: '0',
     budgets: { '0-campaign': 1, '0-propose': 1, '0-change-01': 1, '0-crash': 1 },
-    reaches: ['m1 applies voters 01'],
+    reaches: ['m1 applies voters (m0, m1)'],
     heals: ['01'],
   },
   promotion: {
@@ -210,7 +268,7 @@ const BOTH: Table = {
     voters: '01',
     start: LED,
     budgets: { '0-change-0': 1, '0-change-02': 1, '0-tick': 1 },
-    reaches: ['m0 applies voters 0', 'm2 applies voters 02'],
+    reaches: ['m0 applies voters (m0)', 'm2 applies voters (m0, m2)'],
   },
   'leader-leaves': {
     start: LED,
@@ -222,7 +280,7 @@ const BOTH: Table = {
     start: LED,
     cutLinks: ['01'],
     budgets: { '0-change-0': 1, '01-propose': 2, '1-campaign': 1 },
-    reaches: ['m0 applies voters 0', 'm1 is leader'],
+    reaches: ['m0 applies voters (m0)', 'm1 is leader'],
   },
   snapshots: {
     start: TRIMMED,
@@ -238,6 +296,23 @@ const BOTH: Table = {
     budgets: { '2-campaign': 1, '2-crash': 1 },
     reaches: ['m2 restores a snapshot', 'm2 is leader'],
     heals: ['12'],
+  },
+  'snapshot-conflict': {
+    start: after(
+      LED,
+      '0-propose 0-propose 0-propose 012-lose 1-campaign 12-settle 1-propose 12-settle 1-trim 2-trim 012-lose',
+      'Only the old leader m0 has a1 to a3, so its log is the longest. The others have b1, only in snapshots.',
+    ),
+    cutLinks: ['02', '12'],
+    budgets: { '1-tick': 1, '0-campaign': 2 },
+    caps: { round: 3 },
+    reaches: ['m0 restores a snapshot'],
+  },
+  'snapshot-members': {
+    start: LAGGING,
+    slowMachines: '0',
+    budgets: { '0-change-01-2': 1, '0-trim': 1, '2-tick': 1 },
+    reaches: ['m2 restores a snapshot', 'm0 applies voters (m0, m1)'],
   },
   'second-voter': {
     members: 2,
@@ -277,7 +352,7 @@ const RAFT: Table = {
     limits: SMALL_MESSAGES,
     start: after(
       LED,
-      `0-propose 2-campaign 2-voteRequest-1 1-voteResponse-2
+      `0-propose 2-campaign 2-voteRequest-1 1-voteResponse-2 2-stall
       0-campaign 0-campaign 0-voteRequest-1 0-voteRequest-2 12-lose 1-voteResponse-0 0-lose`,
       'Only m0 has a1, from term 1. Only m2 has its own no-op at that index, from term 2. Now m0 leads again, in term 3.',
     ),
@@ -328,7 +403,7 @@ const RAFT: Table = {
   'early-change': {
     budgets: { '0-campaign': 1, '0-change-01': 1, '1-campaign': 1 },
     caps: { round: 2 },
-    reaches: ['m1 applies voters 01'],
+    reaches: ['m1 applies voters (m0, m1)'],
   },
   'unaware-voter': {
     voters: '01',
@@ -341,6 +416,26 @@ const RAFT: Table = {
     budgets: { '0-stall': 1, '1-campaign': 1 },
     reaches: ['m2 is learner in term 2'],
     heals: ['02'],
+  },
+  'joint-election': {
+    start: after(
+      LED,
+      '0-change-0 012-lose',
+      'm0 has begun to remove both others. Only m0 has the joint membership.',
+    ),
+    cutLinks: ['01'],
+    budgets: { '0-campaign': 1, '1-campaign': 1 },
+    reaches: ['m0 is leader', 'm1 is leader'],
+  },
+  'late-snapshot': {
+    start: after(
+      LED,
+      '0-propose 0-append-1 0-propose 1-appendResponse-0 0-trim',
+      'm0 has committed a1 with m1, and has trimmed it. a1 and a2 are under way to m2.',
+    ),
+    cutLinks: ['01'],
+    budgets: { '2-campaign': 1 },
+    reaches: ['m2 restores a snapshot', 'm0 applies a2'],
   },
   growing: {
     voters: '0',
@@ -369,8 +464,18 @@ const PAXOS: Table = {
       '1-propose 1-accept-2 2-accepted-1 012-lose',
       'm0 has accepted a1 at its own ballot. m1 and m2 have accepted b1 in that slot at a higher ballot. Only m1 knows that b1 is chosen.',
     ),
-    budgets: { '0-campaign': 2 },
+    budgets: { '0-campaign': 2, '2-campaign': 1 },
     reaches: ['m0 applies b1'],
+  },
+  gap: {
+    start: after(
+      LED,
+      '0-propose 012-lose 0-propose 0-accept-1 012-lose',
+      'm0 has a1 and a2. m1 has a2, and a gap before it.',
+    ),
+    cutLinks: ['01'],
+    budgets: { '1-campaign': 1, '1-propose': 1, '0-campaign': 2 },
+    reaches: ['m0 replaces a1 by no-op', 'm0 applies a1'],
   },
   chunks: {
     limits: SMALL_MESSAGES,
@@ -426,12 +531,12 @@ const PAXOS: Table = {
       'm0 and m1 have removed m2, which has missed it. m0 has then proposed to add m2 again, and m1 has accepted that.',
     ),
     budgets: { '12-campaign': 1, '1-tick': 1 },
-    reaches: ['m1 applies voters 012', 'm2 applies voters 01'],
+    reaches: ['m1 applies voters (m0, m1, m2)', 'm2 applies voters (m0, m1)'],
     heals: ['012'],
   },
   'stale-proposer': {
+    ...WITH_LEARNER,
     hasTimers: true,
-    start: CONFLICTING,
     cutLinks: ['02'],
     budgets: { '0-tick': 2, '1-trim': 1, '0-propose': 1 },
     reaches: ['m0 acts on learnResponse', 'm0 restores a snapshot'],
@@ -478,7 +583,7 @@ const DEEP_BOTH: Table = {
   'deep-members': {
     start: LED,
     budgets: { '0-change-12': 1, '012-campaign': 1, '012-propose': 1, '012-crash': 1 },
-    reaches: ['m1 applies voters 12', 'm1 applies c1'],
+    reaches: ['m1 applies voters (m1, m2)', 'm1 applies c1'],
   },
   'deep-reads': {
     start: LED,
@@ -520,7 +625,7 @@ export const SCENARIOS = [
 /** For `--deep`. */
 export const DEEP_SCENARIOS = [
   ...named('raft', deepCrashes({ '0-campaign': 1, '1-campaign': 1 })),
-  ...named('paxos', deepCrashes({ '012-campaign': 2 })),
+  ...named('paxos', deepCrashes({ '01-campaign': 2 })),
   ...named('raft', DEEP_BOTH),
   ...named('paxos', DEEP_BOTH),
   ...named('single-decree', DEEP_SINGLE_DECREE),

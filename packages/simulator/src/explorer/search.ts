@@ -5,7 +5,15 @@
 import { assert } from '@synod/consensus';
 import { Fingerprints } from './fingerprint.ts';
 import { checkState, type RunHistory, withClaims } from './history.ts';
-import { allPlaces, type ExploredMember, type ExplorerSetup, placesOf, type SentMessage } from './model.ts';
+import {
+  allPlaces,
+  type ExploredMember,
+  type ExplorerScenario,
+  type ExplorerSetup,
+  placesOf,
+  type SentMessage,
+  VERBS,
+} from './model.ts';
 import { ExplorerRun, stepName } from './run.ts';
 import { type CachedStep, StepCache } from './step-cache.ts';
 import { DistinctRows, Inboxes, IntegerRows, Numbering } from './tables.ts';
@@ -23,7 +31,7 @@ export const REDUCTIONS = {
 };
 
 export interface SearchReport {
-  /** `empty`: the search has ended without one of the events that it must reach. */
+  /** `empty`: the search has ended without an event that it must reach, or without using a budget. */
   readonly verdict: 'unfinished' | 'exhausted' | 'empty' | 'broken';
   readonly states: number;
   readonly waiting: number;
@@ -52,6 +60,24 @@ const NONE = -1;
 const OVERTAKEN = -2;
 /** SPENT has three bits for each budget. */
 const [BUDGET_BITS, BUDGET_MAX, BUDGETS_MAX] = [3, 7, 10];
+
+const spentOf = (spent: number, budget: number): number => (spent >> (budget * BUDGET_BITS)) & BUDGET_MAX;
+
+/** @throws RangeError if a budget is mistyped or too large */
+export function checkBudgets(scenario: ExplorerScenario): void {
+  const places = `[${allPlaces(scenario)}]+`;
+  const form = new RegExp(`^${places}-(${Object.keys(VERBS).join('|')})(-${places})*$`);
+  for (const [at, [name, times]] of Object.entries(scenario.budgets).entries()) {
+    if (!form.test(name))
+      throw new RangeError(
+        `${scenario.name}: the budget “${name}” must name members of the scenario and a move, as “01-campaign” does.`,
+      );
+    if (at >= BUDGETS_MAX || times > BUDGET_MAX)
+      throw new RangeError(
+        `${scenario.name}: give at most ${BUDGETS_MAX} budgets, of at most ${BUDGET_MAX} each.`,
+      );
+  }
+}
 
 /** Reports after every so many states. Only the last report is not `unfinished`. */
 export function* explore(setup: ExplorerSetup, statesAReport: number): Generator<SearchReport, void> {
@@ -101,6 +127,7 @@ export class StateSearch {
   /** The head of the queue. */
   private next = 0;
   private expanded = 0;
+  private everSpent = 0;
   private unsafeRun: string[] | undefined;
   /** It does not end the search, because an unsafe run would show the cause step by step. */
   private unhealedRun: string[] | undefined;
@@ -110,10 +137,7 @@ export class StateSearch {
     this.reductions = reductions;
     this.places = placesOf(allPlaces(setup.scenario));
     this.budgets = Object.values(setup.scenario.budgets);
-    assert(
-      this.budgets.length <= BUDGETS_MAX && Math.max(...this.budgets) <= BUDGET_MAX,
-      'the budgets fit into one integer',
-    );
+    checkBudgets(setup.scenario);
     this.cache = new StepCache(setup, new Fingerprints(reductions));
     this.situations = new DistinctRows(MEMBERS + this.places.length);
     this.states = new IntegerRows(INBOXES + this.places.length);
@@ -130,9 +154,11 @@ export class StateSearch {
     const waiting = this.states.size - this.next;
     const counterExample = this.unsafeRun ?? this.unhealedRun;
     const events = [...this.cache.events];
-    const unreached = this.setup.scenario.reaches.filter(
-      (goal) => !events.some((event) => `${event} `.includes(`${goal} `)),
-    );
+    const { reaches, budgets } = this.setup.scenario;
+    const unreached = [
+      ...reaches.filter((goal) => !events.some((event) => `${event} `.includes(`${goal} `))),
+      ...Object.keys(budgets).filter((_, budget) => spentOf(this.everSpent, budget) === 0),
+    ];
     let verdict: SearchReport['verdict'] = unreached.length > 0 ? 'empty' : 'exhausted';
     if (counterExample !== undefined) verdict = 'broken';
     if (waiting > 0 && this.unsafeRun === undefined) verdict = 'unfinished';
@@ -180,8 +206,8 @@ export class StateSearch {
       const take = (move: number, cost: number): void => {
         const step = this.cache.step(member, move);
         if (step.onlyReplies && cost === 0 && this.reductions.replyAtOnce) return;
-        // A member that fails an assertion stops, and loses no write by that.
-        if (step.isBroken && this.setup.seeksLostWrite) return;
+        // A member that its planted bug makes fail an assertion stops, and loses no write by that.
+        if (step.isBroken && this.setup.seeksLostWrite && this.setup.mutant !== undefined) return;
         const history = step.isBroken ? NONE : this.historyAfter(situation[HISTORY]!, step.claims);
         if (history === NONE) this.unsafeRun ??= this.stepsTo(state, { place, move, step });
         else if (step.exceededCap !== undefined)
@@ -190,6 +216,7 @@ export class StateSearch {
           const next = situation.slice();
           next[HISTORY] = history;
           next[SPENT]! += cost;
+          this.everSpent |= cost;
           next[MEMBERS + place] = step.next;
           const fuller = inboxes.slice();
           this.post(fuller, step.sent);
@@ -199,7 +226,7 @@ export class StateSearch {
       for (const message of this.inboxes.messagesOf(inboxes[place]!)) take(message, 0);
       for (const { move, budget } of this.cache.members.at(member).offers)
         if (budget === undefined) take(move, 0);
-        else if (((situation[SPENT]! >> (budget * BUDGET_BITS)) & BUDGET_MAX) < this.budgets[budget]!)
+        else if (spentOf(situation[SPENT]!, budget) < this.budgets[budget]!)
           take(move, 1 << (budget * BUDGET_BITS));
     }
   }

@@ -43,6 +43,15 @@ test('a search is empty if a cap keeps it from what it must reach', () => {
   assert.ok(cut['round']! > 0);
 });
 
+test('a budget that is mistyped or never used is no pass', () => {
+  const withBudget = (name: string, times = 1) =>
+    resultOf({ scenario: { ...scenarioNamed('raft/takeover')!, budgets: { [name]: times }, reaches: [] } });
+  for (const name of ['crash', '3-crash', '0-campain', '0-transfer-7'])
+    assert.throws(() => withBudget(name), /must name members/);
+  assert.throws(() => withBudget('0-tick', 8), /at most 7 each/);
+  assert.deepEqual(withBudget('1-propose').unreached, ['1-propose']);
+});
+
 test('a counter-example reads as a story', () => {
   const setup = { ...planted('half-for-a-majority'), seeksLostWrite: true };
   assert.deepEqual(transcriptOf(replay(setup, resultOf(setup).counterExample!)), [
@@ -51,13 +60,16 @@ test('a counter-example reads as a story', () => {
     '      m0 proposes a1',
     '      m0 has a1 on disk',
     '      m0 applies a1 and acknowledges it',
+    '      m0 sends accept',
     ' 2  m1 times out and campaigns.',
     '      m1 is candidate in ballot 2.1',
     '      m1 is leader in ballot 2.1',
+    '      m1 sends prepare and heartbeat',
     ' 3  m1 gets a write from a client.',
     '      m1 proposes b1',
     '      m1 has b1 on disk',
     '      m1 applies b1 and acknowledges it',
+    '      m1 sends accept',
     'Broken: A write is lost: a1 was applied at index 1 and acknowledged. Now b1 is applied in its place',
   ]);
 });
