@@ -44,7 +44,7 @@ export function describeBounds(scenario: ExplorerScenario): string[] {
     `    bounds   ${cluster.filter(Boolean).join('; ')}`,
     ...(start ? [`    start    ${start.says}`] : []),
     `    moves    ${budgets.join('; ') || 'only deliveries'}`,
-    ...(heals ? [`    heals    with ${heals.map(namesOf).join('; with ')}`] : []),
+    ...(heals?.length ? [`    heals    with ${heals.map(namesOf).join('; with ')}`] : []),
   ];
 }
 
@@ -74,7 +74,11 @@ export function judge(
       ([cap, steps]) => `    cut off  ${count(steps)} steps by the cap on ${cap}`,
     ),
   ];
-  if (verdict === 'unfinished')
+  if (verdict === 'unfinished' && news.memoryMiB <= job.memoryMiB)
+    lines.push(
+      '    Its runs seem to have no end. A core keeps raising a counter, or the scenario needs a cap.',
+    );
+  else if (verdict === 'unfinished')
     lines.push(
       `    It stopped at the limit of ${count(job.memoryMiB)} MiB, with ${count(news.waiting)} states waiting. Raise --memory.`,
     );

@@ -16,13 +16,15 @@ export interface SearchNews extends SearchReport {
   readonly isLast: boolean;
 }
 
-const STATES_A_REPORT = 2_000;
+const STATES_A_REPORT = 500;
+/** Well above the depth of any scenario. */
+const DEPTH_MAX = 64;
 
 process.on('message', async (job: SearchJob) => {
   const startSeconds = process.uptime();
   for (const report of explore({ ...job, mutant: mutantNamed(job.mutant) }, STATES_A_REPORT)) {
     const memoryMiB = process.memoryUsage.rss() / 2 ** 20;
-    const isLast = report.verdict !== 'unfinished' || memoryMiB > job.memoryMiB;
+    const isLast = report.verdict !== 'unfinished' || memoryMiB > job.memoryMiB || report.depth > DEPTH_MAX;
     const news: SearchNews = { ...report, seconds: process.uptime() - startSeconds, memoryMiB, isLast };
     const isOrphan = await new Promise((resolve) => process.send!(news, resolve));
     if (isOrphan) process.exit(1);

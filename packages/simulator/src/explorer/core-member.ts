@@ -206,7 +206,7 @@ export class CoreMember implements ExploredMember {
       id: IDS[this.place]!,
       protocolRecovered: mutant?.recovered?.(found) ?? found,
       ...(scenario.hasTimers && { electionTimeoutTicks: SHORT_TIMEOUT_TICKS }),
-      // It differs between lives, or old answers would match new requests.
+      // It differs between lives, or old answers would match new requests. Below a third, it adds no tick to a short timeout.
       random: () => this.healing?.next() ?? 0.3 + life / 1000,
     };
     this.core = this.protocol.create(options, scenario, life);

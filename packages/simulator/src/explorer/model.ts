@@ -15,7 +15,7 @@ export type Places = string;
 export interface ExplorerScenario {
   readonly name: string;
   readonly protocol: ProtocolName | 'single-decree';
-  /** Default: 3. */
+  /** From 1 to 5. Default: 3. */
   readonly members?: number;
   /** Default: all members. The others are learners. */
   readonly voters?: Places;
@@ -160,7 +160,7 @@ export function placesOf(places: Places): number[] {
   return [...places].map(Number);
 }
 
-export function allPlaces({ members = 3 }: ExplorerScenario): Places {
+export function allPlaces({ members = 3 }: Pick<ExplorerScenario, 'members'>): Places {
   return '0123456789'.slice(0, members);
 }
 

@@ -1,5 +1,5 @@
 /** The scenarios that `npm run explore` exhausts. */
-import type { ExplorerScenario, Places, ScriptedStart } from './model.ts';
+import { allPlaces, type ExplorerScenario, type Places, type ScriptedStart } from './model.ts';
 
 type Table = Readonly<Record<string, Omit<ExplorerScenario, 'name' | 'protocol'>>>;
 
@@ -55,6 +55,8 @@ function elected(candidate: number, voters: Places): string {
 const SMALL_MESSAGES = { appendBytesMax: 1, messageBytesMax: 1 };
 /** Duplicates of a follower's request would fill a longer queue. */
 const ONE_WAITING_READ = { readsWaitingMax: 1 };
+/** A healing takes as long as a few dozen states. */
+const TOO_LARGE_TO_HEAL = { heals: [] };
 
 const BOTH: Table = {
   'first-write': {
@@ -63,11 +65,13 @@ const BOTH: Table = {
     heals: ['012', '12'],
   },
   elections: {
+    ...TOO_LARGE_TO_HEAL,
     budgets: { '01-campaign': 2, '012-propose': 1 },
     caps: { round: 2 },
     reaches: ['m2 applies a1', 'm0 applies b1'],
   },
   rivals: {
+    ...TOO_LARGE_TO_HEAL,
     budgets: { '0-campaign': 1, '1-campaign': 1, '012-crash': 1 },
     caps: { round: 2 },
     reaches: ['m0 is leader', 'm1 is leader'],
@@ -87,6 +91,7 @@ const BOTH: Table = {
     reaches: ['m2 applies a1', 'm2 applies b1'],
   },
   unsynced: {
+    ...TOO_LARGE_TO_HEAL,
     slowDisks: '012',
     budgets: { '0-campaign': 1, '0-propose': 1, '012-crash': 1 },
     reaches: ['m0 loses unsynced writes', 'm2 applies a1'],
@@ -104,7 +109,6 @@ const BOTH: Table = {
     cutLinks: ['02'],
     budgets: { '0-propose': 3, '0-tick': 1 },
     reaches: ['m1 applies a3'],
-    heals: ['012'],
   },
   takeover: {
     start: LED,
@@ -113,6 +117,7 @@ const BOTH: Table = {
     reaches: ['m2 applies a1', 'm1 applies c1'],
   },
   'unsynced-takeover': {
+    ...TOO_LARGE_TO_HEAL,
     start: LED,
     slowDisks: '1',
     budgets: { '0-propose': 1, '2-campaign': 1, '1-crash': 1 },
@@ -123,7 +128,6 @@ const BOTH: Table = {
     budgets: { '1-propose': 1, '1-tick': 1, '0-tick': 1 },
     caps: { round: 3 },
     reaches: ['m0 replaces a1', 'm0 applies b1'],
-    heals: ['012'],
   },
   'unsynced-conflict': {
     start: DEPOSED,
@@ -138,6 +142,7 @@ const BOTH: Table = {
     reaches: ['m0 replaces a1', 'm0 applies b1'],
   },
   'late-acknowledgements': {
+    ...TOO_LARGE_TO_HEAL,
     slowDisks: '0',
     start: after(
       LED,
@@ -151,7 +156,6 @@ const BOTH: Table = {
     start: LAGGING,
     budgets: { '01-restart': 2, '12-campaign': 1 },
     reaches: ['m2 applies a1'],
-    heals: ['012'],
   },
   'stale-reads': {
     start: DEPOSED,
@@ -161,6 +165,7 @@ const BOTH: Table = {
     reaches: ['m0 fails a read'],
   },
   reads: {
+    ...TOO_LARGE_TO_HEAL,
     start: LED,
     budgets: { '0-propose': 1, '1-campaign': 1, '01-read': 1 },
     caps: { round: 2, readRound: 1 },
@@ -168,6 +173,7 @@ const BOTH: Table = {
     reaches: ['m0 answers a read', 'm1 answers a read'],
   },
   'late-confirmations': {
+    ...TOO_LARGE_TO_HEAL,
     start: after(
       LED,
       '0-read 01-settle 1-campaign 12-settle 12-lose',
@@ -210,7 +216,6 @@ const BOTH: Table = {
     start: LED,
     budgets: { '0-transfer-1': 1, '01-propose': 1 },
     reaches: ['m1 acts on timeoutNow', 'm0 applies b1'],
-    heals: ['012'],
   },
   'late-hand-over': {
     start: after(
@@ -255,14 +260,12 @@ const BOTH: Table = {
     slowDisks: '0',
     budgets: { '0-campaign': 1, '0-propose': 1, '0-change-01': 1, '0-crash': 1 },
     reaches: ['m1 applies voters (m0, m1)'],
-    heals: ['01'],
   },
   promotion: {
     voters: '01',
     start: LED,
     budgets: { '0-change-012': 1, '12-campaign': 1 },
     reaches: ['m2 is leader'],
-    heals: ['012'],
   },
   'two-changes': {
     voters: '01',
@@ -274,9 +277,9 @@ const BOTH: Table = {
     start: LED,
     budgets: { '0-change-12': 1, '0-tick': 2 },
     reaches: ['m1 acts on timeoutNow'],
-    heals: ['012'],
   },
   shrinking: {
+    ...TOO_LARGE_TO_HEAL,
     start: LED,
     cutLinks: ['01'],
     budgets: { '0-change-0': 1, '01-propose': 2, '1-campaign': 1 },
@@ -288,7 +291,6 @@ const BOTH: Table = {
     slowDisks: '2',
     budgets: { '0-propose': 1, '2-tick': 1, '2-crash': 1 },
     reaches: ['m2 restores a snapshot', 'm2 loses unsynced writes'],
-    heals: ['012'],
   },
   'candidate-snapshot': {
     start: TRIMMED,
@@ -324,7 +326,6 @@ const BOTH: Table = {
     ),
     budgets: { '0-change-01': 1, '0-restart': 1, '0-campaign': 1, '1-tick': 1 },
     reaches: ['m1 restores a snapshot'],
-    heals: ['01'],
   },
   trims: {
     start: LAGGING,
@@ -338,7 +339,6 @@ const RAFT: Table = {
     hasPreVote: true,
     budgets: { '0-campaign': 1, '1-campaign': 1 },
     reaches: ['m1 is leader in term 2'],
-    heals: ['012'],
   },
   timers: {
     hasTimers: true,
@@ -361,6 +361,7 @@ const RAFT: Table = {
     caps: { round: 4 },
   },
   pull: {
+    ...TOO_LARGE_TO_HEAL,
     start: LAGGING,
     hasPreVote: true,
     slowDisks: '2',
@@ -379,26 +380,26 @@ const RAFT: Table = {
     heals: ['02'],
   },
   'pull-acknowledged': {
+    ...TOO_LARGE_TO_HEAL,
     members: 5,
     hasPreVote: true,
     limits: SMALL_MESSAGES,
     start: after(
       led('01234'),
       `0-propose ${elected(4, '23')} 4-stall 0-stall 4-voteRequest-0 01234-lose ${elected(0, '23')} 03-settle
-      0-append-1 1-appendRejected-0 0-append-1 1-appendResponse-0 01-lose`,
-      'Figure 8 with five members. m0 leads in term 3, and m1 has acknowledged a1 of term 1. m4 has a no-op of term 2 at that index.',
+      0-append-1 1-appendRejected-0 0-append-1 1-appendResponse-0 01-lose 1-campaign 1-preVoteRequest-2 02-settle`,
+      'Figure 8 with five members. m0 leads in term 3, and has committed a1 of term 1. m1 has acknowledged a1, and now campaigns. m4 has a no-op of term 2 at that index.',
     ),
-    cutLinks: ['03', '04', '13'],
-    budgets: { '1-campaign': 1 },
+    cutLinks: ['02', '03', '04', '13'],
+    budgets: { '0-tick': 1 },
     caps: { round: 4 },
-    reaches: ['m1 replaces a1', 'm0 applies a1'],
+    reaches: ['m1 replaces a1', 'm1 applies a1'],
   },
   'removed-candidate': {
     members: 2,
     start: led('01'),
     budgets: { '0-change-1': 1, '0-crash': 1, '01-campaign': 2 },
     reaches: ['m0 is leader in term 2', 'm1 acts on timeoutNow'],
-    heals: ['01'],
   },
   'early-change': {
     budgets: { '0-campaign': 1, '0-change-01': 1, '1-campaign': 1 },
@@ -438,6 +439,7 @@ const RAFT: Table = {
     reaches: ['m2 restores a snapshot', 'm0 applies a2'],
   },
   growing: {
+    ...TOO_LARGE_TO_HEAL,
     voters: '0',
     start: LED,
     budgets: { '0-change-012': 1, '01-campaign': 1, '0-crash': 1 },
@@ -459,6 +461,7 @@ const PAXOS: Table = {
     heals: ['12'],
   },
   'highest-ballot': {
+    ...TOO_LARGE_TO_HEAL,
     start: after(
       DEPOSED,
       '1-propose 1-accept-2 2-accepted-1 012-lose',
@@ -502,7 +505,6 @@ const PAXOS: Table = {
     start: led('01'),
     budgets: { '01-propose': 2, '1-campaign': 1 },
     reaches: ['m1 applies a1'],
-    heals: ['01'],
   },
   flexible: {
     quorum: { phase1: 3, phase2: 1 },
@@ -518,6 +520,7 @@ const PAXOS: Table = {
     reaches: ['m2 is leader'],
   },
   'inherited-change': {
+    ...TOO_LARGE_TO_HEAL,
     voters: '01',
     start: LED,
     cutLinks: ['02'],
@@ -532,7 +535,6 @@ const PAXOS: Table = {
     ),
     budgets: { '12-campaign': 1, '1-tick': 1 },
     reaches: ['m1 applies voters (m0, m1, m2)', 'm2 applies voters (m0, m1)'],
-    heals: ['012'],
   },
   'stale-proposer': {
     ...WITH_LEARNER,
@@ -553,7 +555,6 @@ const SINGLE_DECREE: Table = {
   rivals: {
     budgets: { '0-campaign': 1, '1-campaign': 1 },
     reaches: ['m1 learns a1', 'm1 learns b1'],
-    heals: ['012'],
   },
   crash: {
     start: {
@@ -603,15 +604,17 @@ const DEEP_BOTH: Table = {
 const DEEP_SINGLE_DECREE: Table = {
   'deep-rivals': {
     cutLinks: ['02'],
-    budgets: { '0-campaign': 1, '1-campaign': 1, '2-campaign': 1, '012-crash': 1 },
+    budgets: { '0-campaign': 2, '1-campaign': 1, '2-campaign': 1, '012-crash': 1 },
     reaches: ['m2 learns a1', 'm2 learns b1', 'm2 learns c1'],
   },
 };
 
+/** By default all members heal together. */
 function named(protocol: ExplorerScenario['protocol'], table: Table): ExplorerScenario[] {
   return Object.entries(table).map(([name, bounds]) => ({
     name: `${protocol}/${name}`,
     protocol,
+    heals: [allPlaces(bounds)],
     ...bounds,
   }));
 }
@@ -626,10 +629,10 @@ export const SCENARIOS = [
 export const DEEP_SCENARIOS = [
   ...named('raft', deepCrashes({ '0-campaign': 1, '1-campaign': 1 })),
   ...named('paxos', deepCrashes({ '01-campaign': 2 })),
-  ...named('raft', DEEP_BOTH),
-  ...named('paxos', DEEP_BOTH),
   ...named('single-decree', DEEP_SINGLE_DECREE),
-];
+  ...named('paxos', DEEP_BOTH),
+  ...named('raft', DEEP_BOTH),
+].map((scenario): ExplorerScenario => ({ ...scenario, ...TOO_LARGE_TO_HEAL }));
 
 export function scenarioNamed(name: string): ExplorerScenario | undefined {
   return [...SCENARIOS, ...DEEP_SCENARIOS].find((scenario) => scenario.name === name);

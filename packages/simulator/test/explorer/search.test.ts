@@ -11,14 +11,7 @@ import { explore, StateSearch } from '../../src/explorer/search.ts';
 const resultOf = (setup: ExplorerSetup) => [...explore(setup, Infinity)].at(-1)!;
 const planted = (name: string) => ({ scenario: scenarioThatFinds(name), mutant: mutantNamed(name) });
 
-for (const name of [
-  'raft/takeover',
-  'raft/pull-conflict',
-  'raft/unaware-voter',
-  'paxos/takeover',
-  'paxos/two-voters',
-  'paxos/chunks',
-])
+for (const name of ['raft/pull-conflict', 'raft/unaware-voter', 'paxos/two-voters', 'paxos/conflicts'])
   test(`every state of ${name} keeps the rules`, () => {
     assert.equal(
       resultOf({ scenario: scenarioNamed(name)! }).verdict,
