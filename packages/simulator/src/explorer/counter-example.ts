@@ -13,8 +13,7 @@ export interface RunFrame {
   readonly failure: string | undefined;
 }
 
-/** Only a healing has more. */
-const EVENTS_MAX = 12;
+const HEALING_EVENTS_SHOWN = 12;
 
 /** @throws ImpossibleStep */
 export function replay(setup: ExplorerSetup, steps: readonly string[]): RunFrame[] {
@@ -25,6 +24,7 @@ export function replay(setup: ExplorerSetup, steps: readonly string[]): RunFrame
       act();
     } catch (error) {
       if (error instanceof ImpossibleStep) throw error;
+      // An assertion's rule goes first, as in the other failures.
       failure = (error as Error).message.replace(/^(it must hold that )([A-Z]\d[^:]*: )/, '$2$1');
     }
     return { received: undefined, events: [], views: run.members.map((member) => member.view()), failure };
@@ -36,15 +36,10 @@ export function replay(setup: ExplorerSetup, steps: readonly string[]): RunFrame
     if (frames.at(-1)!.failure !== undefined) break;
     const before = run.taken.length;
     const frame = play(() => run.take(step));
-    const events = run.taken
-      .slice(before)
-      .flatMap((taken) => taken.events)
-      .slice(-EVENTS_MAX);
-    const [group = '', verb] = step.split('-');
+    const taken = run.taken.slice(before);
     frames.push({
       ...frame,
-      events,
-      ...(verb === 'heal' ? { says: `The faults of ${namesOf(group)} stop.` } : describe(run.taken.at(-1)!)),
+      ...(step.endsWith('-heal') ? describeHealing(step, taken) : describeMove(taken[0]!)),
     });
   }
   return frames;
@@ -67,7 +62,12 @@ export function runFragment(
   return `#/run?v=${PLAYGROUND_LINK_VERSION}&scenario=${scenario.name}${options}&steps=${steps.join('.')}`;
 }
 
-function describe({ place, move, events: own, sent }: TakenMove) {
+function describeHealing(step: string, taken: readonly TakenMove[]) {
+  const events = taken.flatMap((move) => move.events).slice(-HEALING_EVENTS_SHOWN);
+  return { says: `The faults of ${namesOf(step.replace('-heal', ''))} stop.`, events };
+}
+
+function describeMove({ place, move, events: own, sent }: TakenMove) {
   const kinds = [...new Set(sent.map(({ message }) => message.kind))];
   const events = kinds.length === 0 ? own : [...own, `m${place} sends ${kinds.join(' and ')}`];
   if (typeof move !== 'string')

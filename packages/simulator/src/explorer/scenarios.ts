@@ -566,6 +566,7 @@ const SINGLE_DECREE: Table = {
   },
 };
 
+/** The protocols get different campaigns, so that both searches have a similar size. */
 const deepCrashes = (campaigns: ExplorerScenario['budgets']): Table => ({
   'deep-crashes': {
     slowDisks: '012',
