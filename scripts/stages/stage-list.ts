@@ -45,7 +45,11 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
       name: 'searches',
       isBackground: true,
       onlyComputes: true,
-      steps: steps('npm test -- --kind searches', 'npm test -- --long test/world/', 'npm run explore'),
+      steps: steps(
+        'npm test -- --kind searches',
+        'npm test -- --long world/once-failing-seeds world/trace-hashes',
+        'npm run explore',
+      ),
     },
     {
       name: 'drills',
