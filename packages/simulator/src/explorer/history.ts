@@ -96,7 +96,7 @@ export function checkState({ commits, inherits, retires }: RunHistory, views: re
     let count = 0;
     for (const place of places) if (holds(views[place]!)) count++;
     require(count >= size, rule, () =>
-      `${what()} is on the disks of ${count} of ${namesOf(places)}. It must be on ${size}`);
+      `${what()} is on only ${count} of the disks of ${namesOf(places)}. A quorum is ${size}`);
   };
   for (const { index, value, term = Infinity, quorums } of commits) {
     const holds = ({ disk }: MemberView): boolean => disk[index - 1] === value;

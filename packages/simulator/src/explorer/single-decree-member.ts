@@ -74,10 +74,10 @@ export class SingleDecreeMember implements ExploredMember {
       role: 'follower',
       round: promised?.round ?? 0,
       readRound: 0,
-      commitIndex: applied.length,
+      commitIndex: applied[0] === accepted?.value ? applied.length : 0,
       trimmedIndex: 0,
       log: [accepted && { value: accepted.value, round: accepted.ballot.round }],
-      disk: [accepted?.value],
+      disk: accepted ? [accepted.value] : [],
       chosenOnDisk: 0,
       applied,
     };
