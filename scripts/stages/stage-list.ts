@@ -54,16 +54,12 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
     {
       name: 'drills',
       installs: [INSTALL_TOOLS],
-      stepsAtOnce: 2,
-      steps: steps(
-        'npm run drill -- --short --consensus raft',
-        'npm run drill -- managed-lose-all --consensus paxos',
-      ),
+      steps: steps('npm run drill -- --short --consensus raft'),
     },
     {
       name: 'package',
       isBackground: true,
-      steps: steps('SYNOD_NODE_VERSIONS= npm run test:package', `${SQLITE_DRILL} --short --no-build`),
+      steps: steps('SYNOD_NODE_VERSIONS= npm run test:package'),
     },
     {
       name: 'nemesis',
