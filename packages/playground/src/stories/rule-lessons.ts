@@ -66,7 +66,7 @@ export const RULE_LESSONS: readonly RuleLesson[] = [
     mutant: 'no-op-over-accepted',
     rule: 'Finish what the last leader began',
     doubt: 'No promise calls this slot chosen. May the new leader not clear it?',
-    mistake: 'm1 reports a1 in its promise, and m2 proposes a no-op instead.',
+    mistake: 'm2 proposes a no-op, although the promise of m1 reports a1.',
     reason:
       'A value is chosen when a quorum has accepted it, even if only the old leader knows that. So the new leader must propose it again.',
   },

@@ -41,13 +41,11 @@ import {
   WRITE_LETTERS,
 } from './model.ts';
 
-type SendEffect = Extract<Effect, { kind: 'send' }>;
-
 interface UnsyncedWrite {
   readonly ticket: Ticket;
   readonly records: readonly LogRecord[];
   /** A set, by receiver and text, because a duplicate adds nothing to the network. */
-  readonly held: Map<string, Pick<SendEffect, 'to' | 'message'>>;
+  readonly held: Map<string, { readonly to: MemberId; readonly message: PeerMessage }>;
 }
 
 /** With `hasTimers`, three ticks end Raft's election timeout, or a round of polls. */

@@ -18,11 +18,11 @@ import { ExplorerRun, stepName } from './run.ts';
 import { type CachedStep, StepCache } from './step-cache.ts';
 import { DistinctRows, Inboxes, IntegerRows, Numbering } from './tables.ts';
 
-/** None of them changes which situations are reached. A test switches each one off. */
+/** None of them changes which situations are reached. A test switches each one off. The last two need `dropCovered`. */
 export const REDUCTIONS = {
   skipCaches: true,
   relativeTickets: true,
-  /** No message must be delivered. So a state adds nothing if another one has its situation and all its messages. */
+  /** Any message may be lost. So a state adds nothing if another one has its situation and all its messages. */
   dropCovered: true,
   /** The same for a waiting state that a later one covers. */
   skipOvertaken: true,
@@ -235,13 +235,12 @@ export class StateSearch {
     const situation = this.situations.numberOf(row);
     const isNew = situation === this.newest.size;
     if (isNew) this.newest.add([NONE]);
+    // A state that covers these inboxes has their replies too.
     if (this.isKnown(situation, inboxes)) return;
-    // A state that covers these inboxes would also cover them with the replies. An equal one need not.
     const answered = this.places.map((at) =>
       parent === NONE || at === place ? NONE : this.states.get(parent, INBOXES + at),
     );
-    const replies = this.deliverReplies(row, inboxes, answered);
-    if (replies.length > 0 && !this.reductions.dropCovered && this.isKnown(situation, inboxes)) return;
+    this.deliverReplies(row, inboxes, answered);
     const state = this.states.add([
       situation,
       parent,
