@@ -1,6 +1,7 @@
 /** A page of another origin uploads with a form that boto3 has signed, and shows the result. `SYNOD_SCREENSHOTS` names a folder for pictures. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -55,7 +56,8 @@ export async function uploadInBrowser(doors: DoorCluster): Promise<void> {
     await page.goto(origin);
     const buffer = await page.locator('form').screenshot();
     await s3.ok('PUT /browser/private.png', { 'content-type': 'image/png' }, buffer);
-    await submit(page, buffer);
+    await page.setInputFiles('[type=file]', { name: 'Grüße 1.png', mimeType: 'image/png', buffer });
+    await page.click('button');
     await page.waitForURL(/done\?bucket=browser/);
     await keepPicture(page, 'public-image');
     assert.deepEqual(await page.evaluate('[...document.images].map((image) => image.naturalWidth > 0)'), [
@@ -64,7 +66,11 @@ export async function uploadInBrowser(doors: DoorCluster): Promise<void> {
     ]);
 
     await page.goto(origin);
-    await submit(page, Buffer.alloc(30_000_000));
+    // Playwright decodes a buffer in the page, at about 2 MB a second. A path costs nothing.
+    const largeFile = join(doors.directory, 'large.png');
+    await writeFile(largeFile, Buffer.alloc(30_000_000));
+    await page.setInputFiles('[type=file]', largeFile);
+    await page.click('button');
     await page.waitForURL(url);
     await keepPicture(page, 'too-large');
     assert.match(await page.content(), /EntityTooLarge/);
@@ -94,11 +100,6 @@ export async function uploadInBrowser(doors: DoorCluster): Promise<void> {
     await browser.close();
     application.close();
   }
-}
-
-async function submit(page: Page, buffer: Buffer): Promise<void> {
-  await page.setInputFiles('[type=file]', { name: 'Grüße 1.png', mimeType: 'image/png', buffer });
-  await page.click('button');
 }
 
 async function keepPicture(page: Page, name: string): Promise<void> {
