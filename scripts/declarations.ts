@@ -65,6 +65,8 @@ function compile(sources: readonly string[], types: string): void {
       extends: join(root, 'tsconfig.base.json'),
       compilerOptions: {
         noEmit: false,
+        // `npm run check` checks the types. Here that would take half of the build's time.
+        noCheck: true,
         declaration: true,
         emitDeclarationOnly: true,
         stripInternal: true,
