@@ -62,7 +62,8 @@ test('users, roles and permissions', async (context) => {
       async () => ann.if('rw/key', 'Value', '==', '2').then(ann.get('other')).commit(),
       /permission denied/,
     );
-    const lease = ann.lease(60);
+    // A keep-alive that is answered after the revocation starts a timer in the client, which holds the process for 60 s.
+    const lease = ann.lease(60, { autoKeepAlive: false });
     await lease.put('rw/leased').value('1');
     await lease.keepaliveOnce();
     await lease.revoke();
