@@ -13,16 +13,21 @@ const NEMESIS = 'npm run nemesis -- --seed 1';
 const SQLITE_DRILL = 'npm run drill:sqlite --';
 const PROTOCOLS = ['raft', 'paxos'];
 const TARGETS = { raft: 'synod', paxos: 'synod-paxos' };
+/** These long files try crashes, hung disks, backups and recovery, where a fault loses data. */
+const LONG_FILES_OF_CI = ['crash-images/', 'hung-disk', 'backup/', 'recovery/'];
 const suites = await allSuites();
 
 const steps = (...commands: string[]): Step[] => commands.map((command) => ({ command }));
 
 const CHECK: Stage = { name: 'check', steps: steps('npm run check') };
 const QUICK: Stage = { name: 'quick', steps: steps('npm test') };
-const clusters = (flags = ''): Stage => ({
+const clusters = (flags = '', longFiles: readonly string[] = []): Stage => ({
   name: 'clusters',
   installs: [INSTALL_TOOLS],
-  steps: steps(`npm test -- --kind clusters${flags}`, `npm test -- --long --no-pure${flags}`),
+  steps: steps(
+    `npm test -- --kind clusters${flags}`,
+    [`npm test -- --long --no-pure${flags}`, ...longFiles].join(' '),
+  ),
 });
 
 /** `clients` must not follow `nemesis`, which uses the folder of npm's clients that the installs of `clients` change. */
@@ -30,17 +35,8 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
   ci: [
     CHECK,
     QUICK,
-    clusters(' --one-protocol'),
-    {
-      name: 'clients',
-      // Go builds faster if it collects less garbage.
-      installs: [INSTALL_TOOLS, `GOGC=400 ${INTEROP} --short --install`],
-      stepsAtOnce: 2,
-      steps: suites
-        .filter(({ isSample }) => isSample)
-        .map((suite) => suiteStep(suite, TARGETS[protocolOf(suite.name)], '--short')),
-    },
-    // The stages from here on leave the processors idle for a third of their time.
+    clusters(' --one-protocol', LONG_FILES_OF_CI),
+    // The stages from here on leave the processors idle for a part of their time.
     {
       name: 'searches',
       isBackground: true,
@@ -50,6 +46,15 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
         'npm test -- --long world/once-failing-seeds world/trace-hashes',
         'npm run explore',
       ),
+    },
+    {
+      name: 'clients',
+      // Go builds faster if it collects less garbage.
+      installs: [INSTALL_TOOLS, `GOGC=400 ${INTEROP} --short --install`],
+      stepsAtOnce: 2,
+      steps: suites
+        .filter(({ isSample }) => isSample)
+        .map((suite) => suiteStep(suite, TARGETS[protocolOf(suite.name)], '--short')),
     },
     {
       name: 'drills',

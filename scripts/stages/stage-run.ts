@@ -8,12 +8,12 @@ import type { PassedSteps, StepFailure, StepResult } from './passed-steps.ts';
 
 export interface Stage {
   readonly name: string;
-  /** Commands that install what the steps need, so that the stage can run alone on a new machine. They run during the stage before. */
+  /** Commands that install what the steps need, so that the stage can run alone on a new machine. They run during the foreground stage before. */
   readonly installs?: readonly string[];
   readonly steps: readonly Step[];
   /** Default: 1. */
   readonly stepsAtOnce?: number;
-  /** The later stages do not wait for it. */
+  /** It begins together with the next stage, and no stage waits for it. It cannot have installs. */
   readonly isBackground?: true;
   /** No clock decides its results. So it runs at the lowest priority, and uses the time in which real clusters wait. */
   readonly onlyComputes?: true;
@@ -50,13 +50,14 @@ const PROGRESS_LINE = /^ *\d+ s {2}\d+ of \d+ files: /;
 /** A failed step does not stop the others, since their results help to find the cause. A failed install stops its stage. */
 export async function runStages(stages: readonly Stage[], around: StageSurroundings): Promise<StageResult[]> {
   const runs: Promise<StageResult>[] = [];
-  let installing = install(stages[0], around);
-  for (const [at, stage] of stages.entries()) {
+  const foreground = stages.filter(({ isBackground }) => !isBackground);
+  let installing = install(foreground.shift(), around);
+  for (const stage of stages) {
     const startSeconds = process.uptime();
     const failure = await installing;
     if (around.interruption.aborted) break;
-    installing = install(stages[at + 1], around);
-    const run = failure === undefined ? runSteps(stage, around) : Promise.resolve([failure]);
+    if (!stage.isBackground) installing = install(foreground.shift(), around);
+    const run = failure && !stage.isBackground ? Promise.resolve([failure]) : runSteps(stage, around);
     runs.push(run.then((steps) => ({ stage, steps, seconds: process.uptime() - startSeconds })));
     if (!stage.isBackground) await run;
   }

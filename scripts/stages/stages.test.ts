@@ -57,9 +57,8 @@ test('every test file of the repository is in a tier', () => {
   );
 });
 
-test('of the files that need only Node, CI leaves out only long searches of the simulator', () => {
-  for (const file of leftOut(testFiles(), STAGES.ci))
-    assert.ok(isLong(file) && file.includes('/simulator/'), file);
+test('of the files that need only Node, CI leaves out only long ones', () => {
+  for (const file of leftOut(testFiles(), STAGES.ci)) assert.ok(isLong(file), file);
 });
 
 function scratch(t: TestContext): string {
@@ -103,6 +102,19 @@ test('a failed install fails its stage', async (t) => {
   assert.deepEqual(
     results.map(({ command, failed }) => [command, failed]),
     [['false', 1]],
+  );
+});
+
+test('a background stage waits for the installs of the next stage, and runs although they fail', async (t) => {
+  const made = join(scratch(t), 'made');
+  const stages = [
+    stageOf([`ls ${made}`], { isBackground: true }),
+    stageOf(['true'], { installs: ['sleep 0.1', `touch ${made}`, 'false'] }),
+  ];
+  const results = await runStages(stages, surroundings(t));
+  assert.deepEqual(
+    results.map(({ steps }) => steps.map(({ failed }) => failed)),
+    [[0], [1]],
   );
 });
 
