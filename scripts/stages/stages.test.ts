@@ -61,6 +61,11 @@ test('of the files that need only Node, CI leaves out only long ones', () => {
   for (const file of leftOut(testFiles(), STAGES.ci)) assert.ok(isLong(file), file);
 });
 
+test('no background stage has installs, since they would not run', () => {
+  for (const { name, isBackground, installs } of Object.values(STAGES).flat())
+    assert.ok(!(isBackground && installs), name);
+});
+
 function scratch(t: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'synod-stages-'));
   t.after(() => rmSync(directory, { recursive: true }));
