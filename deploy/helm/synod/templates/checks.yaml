@@ -1,0 +1,43 @@
+{{- /* Refuses what the schema cannot see. It renders nothing. */}}
+{{- $name := include "synod.name" . }}
+{{- if not (regexMatch "^[a-z]" $name) }}
+{{- fail "The name of the release must begin with a letter, because it names a Service." }}
+{{- end }}
+
+{{- $given := include "synod.flags" . | fromYaml }}
+{{- range $setting, $_ := .Values.settings }}
+{{- if not (regexMatch "^[a-z][a-z0-9-]*$" $setting) }}
+{{- fail (printf "settings.%s is not the name of a flag. Write it as in quota-backend-bytes, without leading hyphens." $setting) }}
+{{- else if or (hasKey $given $setting) (regexMatch "^(name|size|with|zone.*|base-port|wal-dir|restore|backup|backup-target|cluster-key|initial-.*)$" $setting) }}
+{{- fail (printf "settings.%s cannot be set, because the chart sets that flag from its other values. See values.yaml." $setting) }}
+{{- end }}
+{{- end }}
+
+{{- range $key := list "backups" "restore" }}
+{{- $target := (get $.Values $key).target }}
+{{- $isMounted := and $.Values.backups.existingClaim (hasPrefix "/mnt/backups/" (print $target "/")) }}
+{{- range $.Values.extraVolumeMounts }}
+{{- $isMounted = or $isMounted (hasPrefix (print (trimSuffix "/" .mountPath) "/") (print $target "/")) }}
+{{- end }}
+{{- if and (hasPrefix "/" $target) (not $isMounted) }}
+{{- fail (printf "%s.target is %s, where no volume is mounted. Set backups.existingClaim and name a directory in /mnt/backups, or use s3://BUCKET/PREFIX." $key $target) }}
+{{- end }}
+{{- end }}
+{{- if and .Values.restore.backup (not .Values.restore.target) }}
+{{- fail "restore.backup needs restore.target." }}
+{{- end }}
+{{- if and .Values.monitoring.rules (not .Values.monitoring.podMonitor) }}
+{{- fail "monitoring.rules needs monitoring.podMonitor, because the rules read the metrics of its job." }}
+{{- end }}
+
+{{- /* Only `helm install` and `helm upgrade` see the running StatefulSet. */}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $was := .metadata.annotations | default dict }}
+{{- if ne (get $was "synod/protocol" | default $.Values.protocol) $.Values.protocol }}
+{{- fail (printf "protocol cannot change from %s while the cluster runs. Restore a backup into a new release instead." (get $was "synod/protocol")) }}
+{{- end }}
+{{- $storage := print $.Values.storage.size " " $.Values.storage.className | trim }}
+{{- if ne (get $was "synod/storage" | default $storage) $storage }}
+{{- fail (printf "storage was %q, and Kubernetes cannot change it in a StatefulSet. Run `kubectl delete statefulset %s --cascade=orphan`, which keeps the pods, and upgrade again. See \"Grow the volumes\" in docs/operate/kubernetes.md." (get $was "synod/storage") $name) }}
+{{- end }}
+{{- end }}
