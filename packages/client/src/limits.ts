@@ -1,7 +1,5 @@
 /** The limits of the client, each with what happens there. */
 
-/** An answer may be as large as the server makes it; past this it is no answer of etcd's. */
-export const ANSWER_BYTES_MAX = 2 ** 31 - 1;
 /** The shortest and the longest delay before endpoints are tried again. It doubles each time. */
 export const RETRY_DELAY_MS_MIN = 50;
 export const RETRY_DELAY_MS_MAX = 1_000;
@@ -17,8 +15,6 @@ export const SILENCE_MS = 500;
 export const SILENCE_PING_TIMEOUT_MS = 1_500;
 /** Renewals within the TTL of a lease. */
 export const LEASE_RENEWALS_PER_TTL = 3;
-/** What may arrive on a stream before the reader has taken it. */
-export const STREAM_WINDOW_BYTES = 4 * 1024 * 1024;
 /** Messages of a long answer that wait for their reader. At this number the stream is paused. */
 export const ANSWERS_WAITING_MAX = 16;
 /** Answers of a watch that wait for their reader. At this number the stream is paused. */

@@ -135,10 +135,6 @@ export class FrameBuffer {
     this.writer.raw(ROOM_FOR_HEADER);
   }
 
-  get isEmpty(): boolean {
-    return this.writer.length === FRAME_HEADER_BYTES;
-  }
-
   get isFull(): boolean {
     return this.writer.length >= FRAME_BYTES_SOFT_MAX;
   }

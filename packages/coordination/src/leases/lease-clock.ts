@@ -82,14 +82,6 @@ export function announcement(epoch: number): CheckpointCommand {
   return { module: 'leases', kind: 'checkpoint', epoch, sequence: 0, lastGrantNumber: 0, remaining: [] };
 }
 
-/**
- * The shortest TTL. A shorter one is raised to it before the grant enters the log. It is one and a half election
- * timeouts, as in etcd, so that a lease can outlast an election.
- */
-export function leaseTtlSecondsMin(electionTimeoutTicks: number, tickMs: number): number {
-  return Math.ceil((Math.floor((3 * electionTimeoutTicks) / 2) * tickMs) / 1000);
-}
-
 export class LeaseClock {
   private readonly extensionMs: number;
   private readonly checkpointIntervalMs: number;

@@ -13,10 +13,6 @@ export class KeyWaits {
     this.stream = service.openWatchStream({ events: wake, compacted: wake, progress: () => {} });
   }
 
-  get count(): number {
-    return this.wakes.size;
-  }
-
   /**
    * Calls `wake` after each change in the spans from now on. Begin before you read, so that no change is missed. Returns a function that
    * ends it, or why the caller may not watch these keys.

@@ -82,10 +82,6 @@ export class AttendedSessions {
     this.parts = parts;
   }
 
-  get count(): number {
-    return this.attended.size;
-  }
-
   connect(
     command: ConnectSessionCommand,
     owner: SessionOwner,

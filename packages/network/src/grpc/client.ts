@@ -171,11 +171,6 @@ export class GrpcClient {
     ];
   }
 
-  /** Ends the connection after the answers that are due. */
-  shutDown(): void {
-    this.http2.shutDown();
-  }
-
   destroy(): void {
     this.http2.destroy();
   }

@@ -6,7 +6,7 @@
 
 import { ERROR_CODE } from '../http2/frames.ts';
 import type { HeaderList } from '../http2/hpack/header-field.ts';
-import type { Http2Stream, StreamHandler, WriteInto } from '../http2/stream.ts';
+import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
 import { ANSWER_BYTES_A_REQUEST, GREEDY_TURN_REQUESTS } from '../sockets/fair-turns.ts';
 import type { PartSender } from '../sockets/part-sink.ts';
 import type { DeadlineLinks, DeadlineWheel } from './deadline-wheel.ts';
@@ -166,15 +166,6 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
     this.stream.write(prefix);
   }
 
-  protected sendMessageWith(bytesMax: number, write: WriteInto): boolean {
-    this.messagesSent++;
-    return this.stream.writeInPlace(PREFIX_BYTES + bytesMax, (into, offset) => {
-      const end = write(into, offset + PREFIX_BYTES);
-      writePrefix(into, offset, end - offset - PREFIX_BYTES);
-      return end;
-    });
-  }
-
   /** Marks the call as ended: it stops reading and its deadline is removed. */
   protected end(code: StatusCode, messageBytes = 0): void {
     const { stream, endListener } = this;
@@ -331,14 +322,6 @@ export class GrpcUnaryCall extends Call {
     } else super.finishWith(status);
   }
 
-  /** Answers with a message that `write` puts into the outgoing buffer, at most `bytesMax`, from the given offset. */
-  respondWith(bytesMax: number, write: WriteInto): void {
-    if (this.over) return;
-    this.stream.sendHeaders(RESPONSE_HEAD);
-    this.sendMessageWith(bytesMax, write);
-    this.succeed(bytesMax);
-  }
-
   /** Does nothing if the call ended meanwhile, because the peer does not read. */
   private succeed(messageBytes: number): void {
     if (this.over) return;
@@ -398,13 +381,6 @@ export class GrpcStreamCall extends Call {
   /** Sends the next bytes of the message. Returns like `send`. */
   continueMessage(part: Uint8Array): boolean {
     return !this.over && this.stream.write(part);
-  }
-
-  /** Like `send`, with a message that `write` puts into the outgoing buffer. */
-  sendWith(bytesMax: number, write: WriteInto): boolean {
-    if (this.over) return false;
-    this.sendHead();
-    return this.sendMessageWith(bytesMax, write);
   }
 
   /** Sends the answer's headers before the first message, so that the client knows that the call has arrived. */

@@ -98,11 +98,6 @@ export class Http2Client {
     this.clock.setTimeout(() => this.clock.defer(look), timeoutMs).unref();
   }
 
-  /** Ends the connection after the answers that are due. */
-  shutDown(): void {
-    this.connection.shutDown();
-  }
-
   destroy(): void {
     this.connection.destroy();
   }

@@ -26,17 +26,6 @@ describe('gRPC over our own HTTP/2', () => {
   };
   const methods = new Map<string, GrpcMethod>([
     ['/test.Echo/Say', { kind: 'unary', handler: (call) => call.respond(call.message) }],
-    [
-      '/test.Echo/SayInPlace',
-      {
-        kind: 'unary',
-        handler: (call) =>
-          call.respondWith(call.message.length + 10, (into, offset) => {
-            into.set(call.message, offset);
-            return offset + call.message.length;
-          }),
-      },
-    ],
     ['/test.Echo/Fail', { kind: 'unary', handler: (call) => call.fail(11, 'etcd: über the top\n100%') }],
     [
       '/test.Echo/Never',
@@ -111,10 +100,10 @@ describe('gRPC over our own HTTP/2', () => {
     assert.equal(textOf(message), 'hello');
   });
 
-  it('answers from an encoder that writes in place, with less and more than a frame', async () => {
+  it('answers with less and more than a frame', async () => {
     for (const size of [0, 1, 16_000, 16_384, 90_000]) {
       const request = new Uint8Array(size).fill(size % 251);
-      const { message } = await client.call('/test.Echo/SayInPlace', request);
+      const { message } = await client.call('/test.Echo/Say', request);
       assert.deepEqual(message, Buffer.from(request));
     }
   });

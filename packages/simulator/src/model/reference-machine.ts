@@ -88,11 +88,6 @@ export class ReferenceMachine {
     return this.outcomes.get(originKey(member, incarnation, sequence));
   }
 
-  /** The revision after the entry at `index`. */
-  revisionAt(index: number): number {
-    return this.revisionAfter[index]!;
-  }
-
   /** The right answer of a member that has applied the log up to `index`. */
   range(query: RangeQuery, index: number): RangeResult | Failure {
     return this.keyspace.range(query, this.revisionAfter[index]!, this.compactedAfter[index]!);

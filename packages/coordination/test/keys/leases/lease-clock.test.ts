@@ -1,7 +1,7 @@
 /** The leader's lease clock, call by call. The test plays the log. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { announcement, LeaseClock, leaseTtlSecondsMin } from '../../../src/leases/lease-clock.ts';
+import { announcement, LeaseClock } from '../../../src/leases/lease-clock.ts';
 import type { LeaseFacts } from '../../../src/leases/lease-commands.ts';
 import {
   LEASE_CHECKPOINT_INTERVAL_MS,
@@ -172,10 +172,4 @@ test('the announcement has the epoch and changes no lease', () => {
     lastGrantNumber: 0,
     remaining: [],
   });
-});
-
-test('the shortest TTL is one and a half election timeouts in whole seconds, as etcd answers', () => {
-  assert.equal(leaseTtlSecondsMin(10, 100), 2);
-  assert.equal(leaseTtlSecondsMin(10, 1_000), 15);
-  assert.equal(leaseTtlSecondsMin(5, 100), 1);
 });

@@ -36,8 +36,6 @@ export const OPCODE = {
   importZnode: 21_000,
 } as const;
 
-export type Opcode = (typeof OPCODE)[keyof typeof OPCODE];
-
 const SHORT_NAMES: Readonly<Record<number, string>> = {
   [OPCODE.closeSession]: 'CLOS',
   [OPCODE.create]: 'CREA',
