@@ -123,7 +123,7 @@ export class PaxosOracle implements Oracle {
     return membership.voters.filter((id) => holders.has(id)).length >= sizesOf(membership).phase2;
   }
 
-  /** P8: called when a replica marks a slot as chosen. `prefixAt` returns the chosen prefix on a member's disk. */
+  /** P8: called when a replica marks a slot as chosen. `holdsPrefix` says whether a member's disk has the chosen prefix. */
   marks(id: MemberId, entry: Entry, holdsPrefix: (id: MemberId, upTo: number) => boolean): void {
     const slot = entry.index;
     const hash = valueHash(entry);

@@ -137,7 +137,7 @@ export type OverheadKind =
    */
   | 'smallFrame';
 
-/** Measured by `bench/floods.ts` and rounded up. A reset includes the cost of its call. */
+/** Measured by `lab/bench/floods/main.ts` and rounded up. A reset includes the cost of its call. */
 export const OVERHEAD_MICROSECONDS: Readonly<Record<OverheadKind, number>> = {
   reset: 5,
   droppedAnswer: 100,

@@ -1,6 +1,6 @@
 /**
  * Compares with a real etcd how watches split large answers into fragments, and their periodic progress notifications.
- * same-as-etcd-watch.test.ts compares the events.
+ * watch.test.ts compares the events.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
