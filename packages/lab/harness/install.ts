@@ -1,7 +1,7 @@
-/** Installs programs into the cache or the system: with apt-get, Go, npm and pip. Ends the process if it cannot. */
+/** Installs programs into the cache or the system: with apt-get, micromamba, Go, npm and pip. Ends the process if it cannot. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, globSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
-import { basename, delimiter, join } from 'node:path';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { ROOT } from './paths.ts';
 
 const PIP = ['python3', '-m', 'pip', '--quiet', '--disable-pip-version-check'];
@@ -29,6 +29,19 @@ export function installDebianPackages(
   succeeds([...asRoot(), 'apt-get', 'update']);
   if (!succeeds([...asRoot(), ...install], 'show'))
     fail(`apt-get could not install ${missing.join(' and ')}: see its output above.`);
+}
+
+/** Installs them from conda-forge, unless this program of theirs exists. Its path is `PREFIX/bin/NAME`. */
+export function installFromConda(program: string, packages: readonly string[]): void {
+  const create = [
+    'micromamba',
+    'create',
+    '--yes',
+    '--channel=conda-forge',
+    `--prefix=${dirname(dirname(program))}`,
+  ];
+  if (!existsSync(program) && !succeeds([...create, ...packages], 'show'))
+    fail(`Could not install ${packages.join(' and ')} from conda-forge. Is micromamba installed?`);
 }
 
 /** Builds the package `source` of the Go module in this folder, unless the program is newer than the module. */

@@ -1,12 +1,13 @@
 /** What the suites of Consul need, and when they run. */
 import { cpSync, existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { buildEtcdPrograms } from '../../harness/etcd-releases.ts';
 import {
   buildGoProgram,
   downloadGoModule,
   fail,
   installDebianPackages,
+  installFromConda,
   installWithPip,
   isOnPath,
   runGo,
@@ -53,20 +54,7 @@ function installHashicorpPrograms(): void {
     [isOnPath('etcdctl'), 'etcd-client'],
     [isOnPath('psql'), 'postgresql'],
   ]);
-  const create = [
-    'micromamba',
-    'create',
-    '--yes',
-    '--prefix',
-    dirname(HASHICORP_PROGRAMS),
-    '--channel',
-    'conda-forge',
-  ];
-  if (
-    !existsSync(join(HASHICORP_PROGRAMS, 'vault')) &&
-    !succeeds([...create, 'consul=1.7.3', 'vault=2.0.1'], 'show')
-  )
-    fail('Could not install consul and vault from conda-forge. Is micromamba installed?');
+  installFromConda(join(HASHICORP_PROGRAMS, 'vault'), ['consul=1.7.3', 'vault=2.0.1']);
   const template = join(HASHICORP_PROGRAMS, 'consul-template');
   if (!existsSync(template))
     runGo(['build', '-o', template, '.'], downloadGoModule('github.com/hashicorp/consul-template@v0.41.3'));

@@ -1,11 +1,12 @@
 /** What the suites of managed clusters need. */
 import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { buildEtcdPrograms } from '../../harness/etcd-releases.ts';
 import {
   buildGoProgram,
   fail,
   installDebianPackages,
+  installFromConda,
   installWithNpm,
   installWithPip,
   isOnPath,
@@ -42,15 +43,7 @@ export const SUITES: SuiteFolder = {
 
 function installCommands(): void {
   buildEtcdPrograms('etcdctl');
-  const create = [
-    'micromamba',
-    'create',
-    '--yes',
-    '--channel=conda-forge',
-    `--prefix=${dirname(CONSUL_PROGRAMS)}`,
-  ];
-  if (!existsSync(join(CONSUL_PROGRAMS, 'consul')) && !succeeds([...create, 'consul=1.7.3'], 'show'))
-    fail('Could not install consul from conda-forge. Is micromamba installed?');
+  installFromConda(join(CONSUL_PROGRAMS, 'consul'), ['consul=1.7.3']);
 }
 
 function installDrivers(): void {
