@@ -9,8 +9,9 @@ import type { Stage, Step } from './stage-run.ts';
 const INSTALL_TOOLS = 'node scripts/stages/install-tools.ts';
 const INTEROP = 'npm run test:interop --';
 const NEMESIS = 'npm run nemesis -- --seed 1';
-/** It builds dist/, so it must not run beside the tests of the package. */
+/** These two build dist/, so they must not run beside the tests of the package. */
 const SQLITE_DRILL = 'npm run drill:sqlite --';
+const CHART_DRILL = 'npm run drill -- --chart';
 const PROTOCOLS = ['raft', 'paxos'];
 const TARGETS = { raft: 'synod', paxos: 'synod-paxos' };
 /** These long files try crashes, hung disks, backups and recovery, where a fault loses data. */
@@ -122,7 +123,9 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
       name: 'package',
       steps: steps(
         'SYNOD_NODE_VERSIONS=all npm run test:package',
-        ...PROTOCOLS.map((protocol) => `${SQLITE_DRILL} --consensus ${protocol}`),
+        ...[SQLITE_DRILL, CHART_DRILL].flatMap((drill) =>
+          PROTOCOLS.map((protocol) => `${drill} --consensus ${protocol}`),
+        ),
       ),
     },
     { name: 'fuzz', steps: steps('npm run fuzz') },

@@ -8,8 +8,11 @@ import { join } from 'node:path';
 import { Argument, Command, Option } from 'commander';
 import { installBundle } from '../../server/src/capabilities/postgres/commands/install.ts';
 import { installDebianPackages, isOnPath } from '../harness/install.ts';
-import { isolation } from '../harness/namespaces.ts';
+import { isolation, UNSHARE } from '../harness/namespaces.ts';
 import { removeData } from '../harness/remove-data.ts';
+import { installKubernetes } from './chart/control-plane.ts';
+import { buildImage } from './chart/image.ts';
+import { writeEntrance } from './chart/shell.ts';
 import { DRILLS } from './drills/list.ts';
 import { DRILL_BUGS } from './plant.ts';
 
@@ -21,6 +24,12 @@ const command: Command = new Command('npm run drill --')
       .default('both'),
   )
   .addOption(new Option('--managed', 'all drills on a cluster of synod init').conflicts(['short', 'plant']))
+  .addOption(
+    new Option('--chart', 'the Helm chart on a real control plane').conflicts(['managed', 'short', 'plant']),
+  )
+  .addOption(
+    new Option('--shell', 'with --chart: only start Kubernetes, for use by hand').implies({ chart: true }),
+  )
   .option('--short', 'on one cluster: replace a member, lose all, lose two', false)
   .addOption(
     new Option(
@@ -31,23 +40,29 @@ const command: Command = new Command('npm run drill --')
   .option('--keep', 'keep the data and logs of a drill that passes', false)
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .parse();
-const { consensus, short, managed, keep, plant } = command.opts<{
+const { consensus, short, managed, chart, shell, keep, plant } = command.opts<{
   consensus: string;
   short: boolean;
   managed?: true;
+  chart?: true;
+  shell?: true;
   keep: boolean;
   plant?: keyof typeof DRILL_BUGS;
 }>();
-if ((short || managed) && command.args.length > 0)
-  command.error('error: --short and --managed take no names of drills');
+if ((short || managed || chart) && command.args.length > 0)
+  command.error('error: --short, --managed and --chart take no names of drills');
 const all = Object.keys(DRILLS).filter(
   (name) => !DRILLS[name]!.lacks && (!managed || DRILLS[name]!.init !== undefined),
 );
 const byDefault = plant === undefined ? all : [DRILL_BUGS[plant].drill];
-const names = short ? ['short'] : command.args.length > 0 ? command.args : byDefault;
-const prefix = isolation();
+const special = shell ? 'shell' : chart ? 'chart' : short && 'short';
+const names = special ? [special] : command.args.length > 0 ? command.args : byDefault;
+const prefix = chart ? UNSHARE : isolation();
+if (chart && (process.getuid?.() !== 0 || isolation().length === 0))
+  command.error('error: --chart needs unshare, iproute2 and root');
 
-await installBundle();
+if (chart) installKubernetes();
+else await installBundle();
 if (names.some((name) => /fill-disk|settings/.test(name)))
   installDebianPackages([[isOnPath('psql'), 'postgresql-client']]);
 let isInterrupted = false;
@@ -55,8 +70,8 @@ const results: string[] = [];
 for (const name of names) {
   if (isInterrupted) break;
   console.log(`\n${name}`);
-  const protocols = consensus === 'both' ? ['raft', 'paxos'] : [consensus];
-  if (DRILLS[name]?.runsAlone) {
+  const protocols = consensus === 'both' && !shell ? ['raft', 'paxos'] : [consensus];
+  if (chart || DRILLS[name]?.runsAlone) {
     for (const protocol of protocols) if (!isInterrupted) results.push(await runDrill(name, protocol));
   } else results.push(...(await Promise.all(protocols.map((protocol) => runDrill(name, protocol)))));
 }
@@ -65,19 +80,20 @@ process.exitCode = results.every((line) => line.startsWith('passed')) ? 0 : 1;
 
 /** Resolves to its line in the summary. */
 async function runDrill(name: string, protocol: string): Promise<string> {
-  const title = `${name} on ${protocol}`;
+  const title = shell ? name : `${name} on ${protocol}`;
   const { mount, init, configure, lacks } = DRILLS[name] ?? {};
   if (lacks !== undefined) return `FAILED  ${title}: it needs ${lacks}`;
   if ((mount ?? init ?? configure) !== undefined && prefix.length === 0)
     return `FAILED  ${title}: it needs unshare, iproute2, and root or user namespaces`;
-  const directory = mkdtempSync(join(tmpdir(), `synod-drill-${protocol}-`));
+  const directory = mkdtempSync(join(tmpdir(), `synod-drill-${shell ? name : protocol}-`));
   // PostgreSQL may run as another user.
   chmodSync(directory, 0o711);
+  if (chart) await buildImage(directory);
   const startedMs = performance.now();
   const [program, ...words] = [
     ...prefix,
     process.execPath,
-    join(import.meta.dirname, 'run.ts'),
+    join(import.meta.dirname, chart ? 'chart/run.ts' : 'run.ts'),
     name,
     protocol,
     directory,
@@ -90,6 +106,7 @@ async function runDrill(name: string, protocol: string): Promise<string> {
       ...(plant && { NODE_OPTIONS: `--import=${import.meta.resolve('./plant.ts')}?${plant}` }),
     },
   });
+  if (chart) writeEntrance(directory, child.pid!);
   const interrupt = (): void => {
     isInterrupted = true;
     child.kill(prefix.length > 0 ? 'SIGKILL' : 'SIGTERM');

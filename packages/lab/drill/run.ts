@@ -6,7 +6,7 @@ import { ROOT } from '../harness/paths.ts';
 import { DRILLS, SHORT } from './drills/list.ts';
 import { untilHealthy } from './drills/members.ts';
 import { Operator } from './operator.ts';
-import { Site } from './site.ts';
+import { pausesOf, Site } from './site.ts';
 
 const [name, consensus, directory] = process.argv.slice(2) as [string, string, string];
 const say = (line: string): void =>
@@ -30,10 +30,7 @@ try {
   await drill.run(site, operator);
   await untilHealthy(site.serving[0]!, operator);
   await site.verify();
-  const pauses = site.load.writers.map(
-    ({ store, pauseMsMax }) => `${store.name} ${(pauseMsMax / 1_000).toFixed(1)} s`,
-  );
-  say(`longest pause: ${pauses.join(', ')}`);
+  say(`longest pause: ${pausesOf(site.load)}`);
   process.exit(0);
 } catch (error) {
   say(`FAILED: ${inspect(error)}`);

@@ -21,7 +21,7 @@ export interface SitePlan {
 const MACHINE_COUNT = 5;
 const FOUNDER_COUNT = 3;
 /** For each store, before the first step and before each comparison. */
-const WRITES_BETWEEN_STEPS = 20;
+export const WRITES_BETWEEN_STEPS = 20;
 
 export class Site {
   readonly plan: SitePlan;
@@ -99,17 +99,33 @@ export class Site {
   async compare(at: Machine, lossOf?: (store: Store) => AllowedLoss | undefined): Promise<void> {
     for (const machine of this.machines) machine.checkRuns();
     const results = await this.load.compare(lossOf, at.addresses);
-    const counts = results.map(
+    this.plan.say(`compared at ${at.name}: ${countsOf(results)}`);
+    assertRight(results);
+  }
+}
+
+type Comparisons = Awaited<ReturnType<Load['compare']>>;
+
+export function assertRight(results: Comparisons): void {
+  const wrong = results
+    .filter(({ problems }) => problems.length > 0)
+    .map(
+      ({ store, problems }) => `${store.name}, ${problems.length} wrong: ${problems.slice(0, 5).join('; ')}`,
+    );
+  if (wrong.length > 0) throw new Error(wrong.join('\n'));
+}
+
+export function countsOf(results: Comparisons): string {
+  return results
+    .map(
       ({ store, itemCount, lostCount }) =>
         `${itemCount} ${store.name}${lostCount > 0 ? ` (${lostCount} lost, as allowed)` : ''}`,
-    );
-    this.plan.say(`compared at ${at.name}: ${counts.join(', ')}`);
-    const wrong = results
-      .filter(({ problems }) => problems.length > 0)
-      .map(
-        ({ store, problems }) =>
-          `${store.name}, ${problems.length} wrong: ${problems.slice(0, 5).join('; ')}`,
-      );
-    if (wrong.length > 0) throw new Error(wrong.join('\n'));
-  }
+    )
+    .join(', ');
+}
+
+export function pausesOf({ writers }: Load): string {
+  return writers
+    .map(({ store, pauseMsMax }) => `${store.name} ${(pauseMsMax / 1_000).toFixed(1)} s`)
+    .join(', ');
 }
