@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { installKubernetes } from '../../drill/chart/control-plane.ts';
 import { buildEtcdPrograms } from '../../harness/etcd-releases.ts';
 import { installDebianPackages, isOnPath, unpackDebianProgram } from '../../harness/install.ts';
 import { installNpmClients } from '../../harness/npm-clients.ts';
@@ -12,6 +13,7 @@ export const SUITES: SuiteFolder = {
   install: () => buildEtcdPrograms('etcd', 'etcdctl'),
   suites: {
     'bad-disk': { isSample: true },
+    chart: { isLong: true, install: installKubernetes },
     deploy: {
       isSample: true,
       install: () =>
