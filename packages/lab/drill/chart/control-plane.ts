@@ -116,9 +116,11 @@ export class ControlPlane {
     const file = join(this.directory, `${name}.log`);
     const log = openSync(file, 'a');
     const env = clientVariables(this.directory);
-    spawn(program!, words, { env, stdio: ['ignore', log, log] }).on('exit', () => {
-      throw new Error(`the ${name} has ended: see ${file}`);
-    });
+    spawn(program!, words, { env, stdio: ['ignore', log, log] })
+      .on('exit', () => {
+        throw new Error(`the ${name} has ended: see ${file}`);
+      })
+      .unref();
   }
 
   private async run(program: string, line: string, input: string): Promise<string> {

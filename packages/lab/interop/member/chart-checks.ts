@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { parse, parseAllDocuments } from 'yaml';
 import { CHART, ControlPlane } from '../../drill/chart/control-plane.ts';
 import { ROOT } from '../../harness/paths.ts';
@@ -62,8 +62,6 @@ const WRONG_VALUES = [
 ];
 
 const plane = await ControlPlane.start(process.cwd());
-// The control plane would keep this process alive.
-after(() => void setImmediate(() => process.exit()));
 for (const kind of ['PodMonitor', 'PrometheusRule']) await defineStub(kind);
 
 const helm = (line: string, values: object) => plane.helm(`${line} --values=-`, JSON.stringify(values));
