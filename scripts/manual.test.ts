@@ -44,7 +44,7 @@ test('links in the documents, messages and alerts lead to existing files and hea
   for (const { path, text } of sourceFiles('{.,docs/**,examples/*}/*.md'))
     for (const [, target, anchor] of text.matchAll(/\]\((?![a-z]+:|\))([^)#\s]*)(?:#([^)]*))?\)/g))
       follow(path, join(root, dirname(path), target || basename(path)), anchor);
-  for (const { path, text } of [...shipped, ...sourceFiles('deploy/*/*')])
+  for (const { path, text } of [...shipped, ...sourceFiles('deploy/**/{*.*,Containerfile}')])
     for (const [, page, anchor] of text.matchAll(/\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g))
       follow(path, join(root, page!), anchor);
   expectNone(offences, 'correct the link');

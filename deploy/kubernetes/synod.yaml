@@ -1,6 +1,6 @@
 # Three members with every capability in one namespace: kubectl apply --namespace NAMESPACE --filename deploy/kubernetes/synod.yaml
 # Set the image and, where the cluster has no default, the storage class. Delete the flags and ports of capabilities that you do not need.
-# docs/operate/operations.md says how to make the Secret.
+# docs/operate/kubernetes.md says how to make the Secret. The chart in deploy/helm has TLS and authentication, and needs no steps by hand.
 
 # Settings that pods read when they start. Running members do not notice changes.
 apiVersion: v1

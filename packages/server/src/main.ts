@@ -11,9 +11,11 @@ if (process.argv[2] === 'help' && /^(?!help$)[a-z]/.test(process.argv[3] ?? ''))
 
 const [command, ...rest] = process.argv.slice(2);
 /** The member's commands that are not client commands, and flags that ask for help or the version. */
-const NOT_CLIENT = /^(init|join|service|dev|sim|check|rebuild|help|version|-h|--help|-v|-V|--?version)$/;
+const NOT_CLIENT =
+  /^(init|join|assemble|service|dev|sim|check|rebuild|help|version|-h|--help|-v|-V|--?version)$/;
+const wantsHelp = rest.some((word) => /^(-h|--help)$/.test(word));
 
-if (command === 'start' || command === 'init' || command === 'join') {
+if (command === 'start' || command === 'init' || command === 'join' || command === 'assemble') {
   const { MEMBER_RUNTIME, restartWith } = await import('./terminal/process/runtime-settings.ts');
   restartWith(MEMBER_RUNTIME);
 } else if (/ (backup|snapshot) (create|save|restore|verify) /.test(process.argv.join(' '))) {
@@ -24,9 +26,12 @@ if (command === 'start' || command === 'init' || command === 'join') {
 if (command === 'start') {
   const { start } = await import('./cli/start.ts');
   await start(rest);
-} else if ((command === 'init' || command === 'join') && !rest.some((word) => /^(-h|--help)$/.test(word))) {
+} else if ((command === 'init' || command === 'join') && !wantsHelp) {
   const { runManaged } = await import('./cli/managed/run-managed.ts');
   await runManaged(command, rest);
+} else if (command === 'assemble' && !wantsHelp) {
+  const { assemble } = await import('./cli/managed/assemble.ts');
+  await assemble(rest);
 } else if (command === undefined || NOT_CLIENT.test(command)) {
   const { runCommandLine } = await import('./cli/command-line.ts');
   await runCommandLine(process.argv);

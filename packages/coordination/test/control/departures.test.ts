@@ -12,6 +12,7 @@ const MEMBERS = ['m1', 'm2', 'm3', 'm4'].map((id) => ({
 }));
 const RUNNING = ['m1', 'm2', 'm4'];
 const NO_COPY = [{ severity: 'failure', problem: 'A file has no copy.' }];
+const REMEDIES = { runs: '', isNeeded: () => '' };
 const NO_DISK = [{ severity: 'failure', isLackOfDisks: true }];
 
 /** m1 leads, m3 is down, and m4 is a spare. `findings` are those of a capability without m3. */
@@ -98,14 +99,14 @@ test('MC6: a member stays while another one reaches it, or while it alone has so
     [{ findings: NO_COPY }, /data of m3. A file has no copy/],
   ] satisfies [object, RegExp][]) {
     const { seen, control } = cluster(world);
-    await assert.rejects(removeDead(control, MEMBERS[2]!), expected);
+    await assert.rejects(removeDead(control, MEMBERS[2]!, REMEDIES), expected);
     assert.equal(seen.deeds, 0);
   }
 });
 
 test('MC6: a lack of disks for uploads keeps no dead member, because its replacement is the cure', async () => {
   const { seen, control } = cluster({ findings: NO_DISK });
-  await removeDead(control, MEMBERS[2]!);
+  await removeDead(control, MEMBERS[2]!, REMEDIES);
   assert.equal(seen.deeds, 1);
 });
 

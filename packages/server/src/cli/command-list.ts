@@ -178,6 +178,7 @@ const CLIENT_COMMANDS = {
 const OTHER_COMMANDS = [
   'init',
   'join',
+  'assemble',
   'service',
   'start',
   'dev',

@@ -18,6 +18,7 @@ const TASKS: Readonly<Record<string, Rows>> = {
   'Run a cluster': [
     ['dev', 'try Synod, with three members on this machine'],
     ['init, join, token', 'create a secure cluster, and add machines to it'],
+    ['assemble', 'run one of several containers that keep a secure cluster'],
     ['start', 'run a member with etcd’s flags and your own certificates'],
     ['service', 'let systemd run this machine’s member or agent'],
   ],

@@ -1,6 +1,6 @@
 /** Runs a client command such as `synod get`. Loads only this command and one output format, so that it starts fast. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { type Dns, SYSTEM_DNS } from '@synod/network/dns/dns.ts';
@@ -46,10 +46,20 @@ export async function runClientProcess(argv: readonly string[]): Promise<void> {
     return await runCommandLine([...argv.slice(0, 2), ...line.slice(first ?? 0)]);
   }
   const terminal = processTerminal();
-  const exitCode = await runClientCommand(line, process.env, terminal);
+  const exitCode = await runClientCommand(line, { ...storedCredentials(), ...process.env }, terminal);
   await allWritten();
   // Open standard input and signal handlers would keep the process alive.
   process.exit(terminal.isUnread ? EXIT_FAILED : exitCode);
+}
+
+/** For `kubectl exec` and `docker exec`, which source no file. The key for Synod's own S3 must not reach a backup's target. */
+function storedCredentials(): NodeJS.ProcessEnv {
+  const path = process.env['SYNOD_CREDENTIALS'];
+  if (!path || !existsSync(path)) return {};
+  const variables = Object.entries(
+    process.getBuiltinModule('node:util').parseEnv(readFileSync(path, 'utf8')),
+  );
+  return Object.fromEntries(variables.filter(([name]) => !name.startsWith('AWS_')));
 }
 
 async function commandsFor(line: readonly string[]): Promise<CommandTable> {

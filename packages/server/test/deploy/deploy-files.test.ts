@@ -6,9 +6,13 @@ import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import { parse, parseAllDocuments } from 'yaml';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
+import { readManagedLine } from '../../src/cli/managed/managed-line.ts';
+import { processSources } from '../../src/cli/member/run-member.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { flagNamed, flagsWith } from '../../src/member/config/flags.ts';
 import { readConfig } from '../../src/member/config/read-config.ts';
+import { SET_OFFSET } from '../../src/member/managed/managed-config.ts';
+import { MemberSet } from '../../src/member/managed/set/member-set.ts';
 
 const FLAGS = flagsWith(CAPABILITIES);
 
@@ -75,7 +79,7 @@ const manifest = (kind: string, name = 'synod'): unknown =>
   MANIFESTS.find((one) => at(one, 'kind') === kind && at(one, 'metadata.name') === name);
 
 test('every variable and flag of a member in deploy/ has an effect', () => {
-  const files = globSync('deploy/*/*', { cwd: root });
+  const files = globSync('deploy/*/*', { cwd: root }).filter((path) => !/helm|managed/.test(path));
   assert.ok(files.length >= 7);
   const offences: string[] = [];
   let count = 0;
@@ -161,6 +165,39 @@ test('compose: the three services form one cluster, each with its own volume and
   assertOneCluster(members);
   assert.equal(new Set(services.map(([, service]) => at(service, 'ports.0'))).size, 3);
   assert.deepEqual(Object.keys(at(COMPOSE, 'volumes')), names);
+});
+
+test('compose.managed.yaml: the three services form one set', () => {
+  const file = parse(textOf('deploy/containers/compose.managed.yaml'), { merge: true });
+  const services = Object.entries(at<Record<string, unknown>>(file, 'services'));
+  for (const [number, [name, service]] of services.entries()) {
+    const sources = processSources(at(service, 'command'));
+    const { options } = readManagedLine('assemble', { ...sources, environment: {} }, assert.fail);
+    const set = new MemberSet(at(service, 'hostname'), options, {});
+    assert.deepEqual(
+      [set.number, set.addressOf(number), options['size']],
+      [number, name, `${services.length}`],
+    );
+    assert.equal(set.keyFile, `/run/secrets/${at(service, 'secrets.0')}`);
+    assert.deepEqual(at(service, 'volumes'), [`${name}:/var/lib/synod`]);
+    assert.match(
+      at<string[]>(service, 'healthcheck.test').at(-1)!,
+      new RegExp(`:${2379 + SET_OFFSET}/readyz`),
+    );
+  }
+});
+
+test('the chart has the version and the capabilities of this release', () => {
+  const { version } = JSON.parse(textOf('package.json'));
+  assert.partialDeepStrictEqual(parse(textOf('deploy/helm/synod/Chart.yaml')), {
+    version,
+    appVersion: version,
+  });
+  const schema = JSON.parse(textOf('deploy/helm/synod/values.schema.json'));
+  assert.deepEqual(
+    at<string[]>(schema, 'properties.capabilities.items.enum').sort(),
+    CAPABILITIES.map(({ name }) => name).sort(),
+  );
 });
 
 test('Kubernetes: the three pods form one cluster', () => {

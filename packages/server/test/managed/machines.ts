@@ -15,7 +15,7 @@ import { until } from '@synod/network/test/until.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { SynodProcess } from '../cli/synod-process.ts';
 
-const PORT_OFFSETS = [...Array(10).keys()];
+const PORT_OFFSETS = [...Array(11).keys()];
 
 export class ManagedMachine {
   readonly name: string;

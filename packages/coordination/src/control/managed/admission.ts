@@ -11,6 +11,18 @@ import { MANAGED, standingsOf } from './standings.ts';
 /** Machines may join at the same time, and one that gave up must not block the next. */
 const JOINING_MAX = 16;
 
+/** What to do if a member that was taken for dead runs, or is needed. */
+export interface Remedies {
+  readonly runs: string;
+  isNeeded(id: string): string;
+}
+
+const JOINING_REMEDIES: Remedies = {
+  runs: 'Give this machine another --name, or stop that member to replace it.',
+  isNeeded: (id) =>
+    `Start it with its old data directory. If that is lost, run \`synod member remove ${id}\`, and join again.`,
+};
+
 export interface Newcomer {
   readonly name: string;
   readonly peerUrls: readonly string[];
@@ -35,7 +47,13 @@ export async function admit(control: MemberControl, { name, peerUrls, idAt }: Ne
       `the member ${neighbour.name} has the address ${peerUrls}. To replace it, join with --name ${neighbour.name}. Otherwise give another --address or --base-port.`,
     );
   const former = members.filter((one) => one.name === name || one.id === idOfName() || one === neighbour);
-  for (const member of former) await removeDead(control, member);
+  for (const member of former) {
+    await removeDead(control, member, JOINING_REMEDIES);
+    log.warn('removed a dead member, because another machine joins in its place', {
+      name: member.name,
+      'member-id': member.id,
+    });
+  }
   const id = idOfName();
   assert(!former.some((member) => member.id === id), 'MC6: an empty disk gets a new id');
   const command = { kind: 'add', id, peerUrls, isLearner: true, learnersMax: JOINING_MAX } as const;
@@ -44,11 +62,15 @@ export async function admit(control: MemberControl, { name, peerUrls, idAt }: Ne
   return id;
 }
 
-/** Only if no member has a link to it, and everything is served without it. */
-export async function removeDead({ ports, departures }: MemberControl, dead: MemberFacts): Promise<void> {
+/** Only if no member has a link to it, and everything is served without it. Rejects with ControlRefusal. */
+export async function removeDead(
+  { ports, departures }: MemberControl,
+  dead: MemberFacts,
+  remedies: Remedies,
+): Promise<void> {
   const { id, name, peerUrls } = dead;
   const members = await standingsOf(ports);
-  const runs = `the member ${name || id} still runs at ${peerUrls}. Give this machine another --name, or stop that member to replace it.`;
+  const runs = `the member ${name || id} still runs at ${peerUrls}. ${remedies.runs}`;
   if (members.some((member) => member.id === id && member.standing !== undefined))
     throw new ControlRefusal('failedPrecondition', runs);
   // The links of a machine that has just died last some seconds, so the caller tries again.
@@ -58,17 +80,18 @@ export async function removeDead({ ports, departures }: MemberControl, dead: Mem
   if (objections.length > 0)
     throw new ControlRefusal(
       'unavailable',
-      `the cluster may still need the data of ${name}. ${objections.join(' ')} Start it with its old data directory. If that is lost, run \`synod member remove ${id}\`, and join again.`,
+      `the cluster may still need the data of ${name}. ${objections.join(' ')} ${remedies.isNeeded(id)}`,
     );
+  await removeMember(ports, id);
+}
+
+/** With the guards of `synod member remove`. Rejects with ControlRefusal. */
+export async function removeMember({ cluster }: ControlPorts, id: string): Promise<void> {
   requireDone(
     await new Promise<MembersChanged | Failure | ServiceFailure>((complete) =>
-      ports.cluster.service.removeMember(id, { complete }, MEMBER_CALLER),
+      cluster.service.removeMember(id, { complete }, MEMBER_CALLER),
     ),
   );
-  ports.log.warn('removed a dead member, because another machine joins in its place', {
-    name,
-    'member-id': id,
-  });
 }
 
 /** A learner votes only when it has caught up. The log also arrives behind a firewall, but files and other streams do not. */

@@ -1,4 +1,4 @@
-/** Decides whether a member may restart now, so that new settings reach one member at a time (MC5). */
+/** Decides whether a member may restart now, so that new settings and releases reach one member at a time (MC5). */
 
 import { majoritySize } from '@synod/consensus';
 import { isPlainLearner } from '../../state/values.ts';
@@ -12,19 +12,24 @@ const VOTERS_WITH_SPARE = 3;
 const OBSERVER_TURN_MS = 5_000;
 const OBSERVER_TURNS_MAX = 30;
 
-/** The member must report `isRestarting` before it asks. Then at least one of two that ask at once sees the other. */
-export async function isTurnToRestart(
-  { ports, departures }: MemberControl,
-  version: number,
-): Promise<boolean> {
-  const self = ports.cluster.service.memberId;
-  const members = await standingsOf(ports);
-  if (members.some((one) => one.id !== self && !isPlainLearner(one) && one.standing?.isRestarting))
-    return false;
+/** For the settings of this version. */
+export async function isTurnToRestart(control: MemberControl, version: number): Promise<boolean> {
+  const members = await standingsOf(control.ports);
   // The settings may just have been taken back.
   if (members.some(({ standing }) => (standing?.version ?? 0) > version)) return false;
   // Settings go no further once they have failed at a member that agreed to them.
   if (members.some(({ standing }) => standing?.failure !== undefined && !standing.wasAway)) return false;
+  return await isTurn(control, members);
+}
+
+/** The member must report `isRestarting` before it asks for the standings. Then at least one of two that ask at once sees the other. */
+export async function isTurn(
+  { ports, departures }: MemberControl,
+  members: readonly StandingMember[],
+): Promise<boolean> {
+  const self = ports.cluster.service.memberId;
+  if (members.some((one) => one.id !== self && !isPlainLearner(one) && one.standing?.isRestarting))
+    return false;
   const voters = members.filter(({ isLearner }) => !isLearner);
   const others = voters.filter(({ id, standing }) => id !== self && standing !== undefined);
   if (voters.length < VOTERS_WITH_SPARE) return others.length >= voters.length - 1;

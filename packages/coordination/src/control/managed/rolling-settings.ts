@@ -36,8 +36,11 @@ export interface SettingsPorts {
 export class RollingSettings {
   /** The newest setup that this member has seen in its state. */
   seen: ClusterSetup | undefined;
+  /** The process waits for a turn to end. It takes new settings at its next start. */
+  isStopping = false;
   private readonly ports: SettingsPorts;
   private wantsTurn = false;
+  private claimsStop = false;
   /** The last change that this member has agreed to try, until it takes that back. */
   private agreed: { readonly from: ClusterSettings; readonly to: ClusterSettings } | undefined;
   /** The setup with whose settings it could not start. `backTo` is defined once this member takes the change back. */
@@ -97,12 +100,20 @@ export class RollingSettings {
     const setup = this.seen;
     if (setup === undefined || !this.isBehind) return;
     if (this.failure !== undefined) return await this.takeBack(control.ports, setup);
+    if (this.isStopping) return;
     this.wantsTurn = true;
     try {
       if (await isTurn(setup.version)) await this.restart(setup);
     } finally {
       this.wantsTurn = false;
     }
+  }
+
+  /** The member counts as restarting while it asks, and for good if it gets the turn. */
+  async claimStop(isTurn: () => Promise<boolean>): Promise<boolean> {
+    this.claimsStop = true;
+    this.claimsStop = await isTurn();
+    return this.claimsStop;
   }
 
   private async restart(setup: ClusterSetup): Promise<void> {
@@ -153,7 +164,8 @@ export class RollingSettings {
     return {
       ...this.ports.describe(),
       isBehind: this.isBehind,
-      isRestarting: this.wantsTurn || !this.ports.isServing(),
+      isRestarting: this.wantsTurn || this.claimsStop || !this.ports.isServing(),
+      isStopping: this.isStopping,
       failure: this.failure,
       wasAway: this.unusable?.wasAway,
       takesBack: this.takesBack,

@@ -28,6 +28,8 @@ export interface ManagedStanding {
   readonly pin: string;
   /** It is about to restart, or does not serve yet. */
   readonly isRestarting: boolean;
+  /** It is of a set, and was asked to stop. */
+  readonly isStopping?: boolean;
   /** Why it could not start with the cluster's settings. */
   readonly failure?: string | undefined;
   /** With `failure`: it was not asked about the change, or has restarted since. */

@@ -32,27 +32,14 @@ import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
 import type { ManagedLine } from './managed-line.ts';
 import { placeOf } from './member-place.ts';
 
-export async function foundCluster(line: ManagedLine): Promise<MemberHome> {
+/** @param key the lines of `cluster.key`, if a set has one already */
+export async function foundCluster(line: ManagedLine, key?: readonly string[]): Promise<MemberHome> {
   const { options, directory } = line;
   checkDirectory(directory);
   const isRestored = options['restore'] !== undefined;
-  for (const name of ['backup', 'cluster-key', 'only', 'without'])
-    if (!isRestored && name in options) refuse(`--${name} needs --restore`);
-  const given = passphrasesIn({ text: options['cluster-key'] ?? '', origin: '--cluster-key' }, line.sources);
-  const passphrases = given.length > 0 ? given : [newPassphrase()];
-  const home = new MemberHome(directory, passphrases, {
-    ...placeOf(line),
-    consensus: new Values(line.flags).choice('consensus', ['raft', 'paxos']),
-    firstStart: { 'initial-cluster-token': randomUUID() },
-    isFounding: true,
-    restoredFrom: options['restore'],
-    setup: {
-      version: 1,
-      settings: settingsOf(line, firstSettings(CAPABILITIES)),
-      clients: newAuthority(passphrases),
-      members: newAuthority(passphrases),
-    },
-  });
+  const given =
+    key ?? passphrasesIn({ text: options['cluster-key'] ?? '', origin: '--cluster-key' }, line.sources);
+  const home = foundersHome(line, given.length > 0 ? given : [newPassphrase()]);
   const config = await checkMachine(home, line);
   if (isRestored) {
     const { restoreSetup } = await import('./restore-setup.ts');
@@ -67,6 +54,23 @@ export async function foundCluster(line: ManagedLine): Promise<MemberHome> {
     };
   }
   return created(home);
+}
+
+/** Writes nothing. */
+export function foundersHome(line: ManagedLine, passphrases: readonly string[]): MemberHome {
+  return new MemberHome(line.directory, passphrases, {
+    ...placeOf(line),
+    consensus: new Values(line.flags).choice('consensus', ['raft', 'paxos']),
+    firstStart: { 'initial-cluster-token': randomUUID() },
+    isFounding: true,
+    restoredFrom: line.options['restore'],
+    setup: {
+      version: 1,
+      settings: settingsOf(line, firstSettings(CAPABILITIES)),
+      clients: newAuthority(passphrases),
+      members: newAuthority(passphrases),
+    },
+  });
 }
 
 /** For a founder whose first start has failed. */
@@ -90,7 +94,7 @@ export async function joinCluster(line: ManagedLine): Promise<MemberHome> {
   const place = placeOf(line, { address: await addressTowards(token.endpoints) });
   if (isLoopbackHost(place.address) && !token.endpoints.some((url) => isLoopbackHost(hostOf(url))))
     refuse(`the other members cannot reach ${place.address}. Give this machine’s address with --address.`);
-  const tell = (text: string): void => sayOnStderr(`synod join: ${text}`);
+  const tell = (text: string): void => sayOnStderr(`synod ${line.isOfSet ? 'assemble' : 'join'}: ${text}`);
   if (token.role === 'observer') {
     const home = await observerHome(token, directory, place, place.name, tell);
     await checkMachine(home, line);
@@ -112,9 +116,13 @@ export async function joinCluster(line: ManagedLine): Promise<MemberHome> {
   );
 }
 
-/** `base`, and over it what the line of `synod init` says. @throws ConfigFailure */
-export function settingsOf({ options, flags }: ManagedLine, base: ClusterSettings): ClusterSettings {
-  const given = [...Object.entries(options), ...[...flags].map(([name, { text }]) => [name, text] as const)];
+/**
+ * `base`, and over it what the line says. The flags of a set stay each member's own, so that a rolling update can change and remove them.
+ * @throws ConfigFailure
+ */
+export function settingsOf({ options, flags, isOfSet }: ManagedLine, base: ClusterSettings): ClusterSettings {
+  const ofFlags = isOfSet ? [] : [...flags].map(([name, { text }]) => [name, text] as const);
+  const given = [...Object.entries(options), ...ofFlags];
   const names = settingNames(CAPABILITIES);
   const shared = given.filter(([name]) => names.includes(name));
   for (const [name, text] of shared) checkSetting(CAPABILITIES, name, text);
@@ -126,7 +134,7 @@ export function settingsOf({ options, flags }: ManagedLine, base: ClusterSetting
   );
 }
 
-function checkDirectory(directory: string): void {
+export function checkDirectory(directory: string): void {
   if (hasIdentityFile(directory))
     refuse(
       `${directory} has a member of \`synod start\`. Start it with that command and its flags, or give another --data-dir.`,

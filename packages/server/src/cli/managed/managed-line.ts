@@ -1,4 +1,4 @@
-/** Reads the command lines of `synod init` and `synod join`: their own options, and any flag of `synod start`. */
+/** Reads the command lines of `synod init`, `synod join` and `synod assemble`: their own options, and any flag of `synod start`. */
 
 import { resolve } from 'node:path';
 import { refuse } from '../../base/flags/config-problem.ts';
@@ -45,10 +45,12 @@ export function readManagedLine(
       options[name] =
         ['with', 'only', 'without'].includes(name) && name in options ? `${options[name]},${value}` : value;
   }
-  if (command === 'init' && words.length > 0)
+  if (command !== 'join' && words.length > 0)
     refuse(
-      'synod init takes only flags. Separate capabilities by commas without spaces, and give a token to `synod join`.',
+      `synod ${command} takes only flags. Separate capabilities by commas without spaces, and give a token to \`synod join\`.`,
     );
+  for (const name of ['backup', 'only', 'without', ...(command === 'init' ? ['cluster-key'] : [])])
+    if (name in options && !('restore' in options)) refuse(`--${name} needs --restore`);
   const { flags } = givenConfig({ ...sources, arguments: startFlags }, warn);
   const directory = resolve(pathWithHome(flags.get('data-dir')?.text || usualDirectory('data')));
   return {
@@ -57,12 +59,13 @@ export function readManagedLine(
     flags,
     sources,
     directory,
+    isOfSet: command === 'assemble',
   };
 }
 
 function refuseUnlessOption(command: ManagedCommand, known: KnownFlags, name: string): void {
   if (Object.hasOwn(MANAGED_OPTIONS[command], name)) return;
-  if (Object.hasOwn(MANAGED_OPTIONS.init, name))
+  if (command === 'join' && Object.hasOwn(MANAGED_OPTIONS.init, name))
     refuse(
       `--${name} is an option of synod init. A member that joins gets data and settings from its cluster.`,
     );

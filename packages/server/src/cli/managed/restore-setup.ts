@@ -28,7 +28,9 @@ export async function restoreSetup(
     error: (text: string) => void process.stderr.write(text),
     progress: (text: string) => void process.stderr.write(`${text}\r`),
   };
-  const keys = [...passphrases, ...passphrasesIn(new Values(flags).of('backup-key-file'), sources)];
+  const keyFile = new Values(flags).of('backup-key-file');
+  const isClusterKey = keyFile.text === 'cluster.key' && passphrases.length > 0;
+  const keys = [...passphrases, ...(isClusterKey ? [] : passphrasesIn(keyFile, sources))];
   const repository = await BackupRepository.open(openTarget(options['restore']!, sources.environment), keys, {
     mayBePlain: true,
     keyFlag: '--cluster-key',

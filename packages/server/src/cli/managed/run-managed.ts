@@ -5,6 +5,7 @@ import { ConfigFailure, refuse } from '../../base/flags/config-problem.ts';
 import { CAPABILITIES } from '../../capabilities/list.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
+import type { MemberConfig } from '../../host/member-config.ts';
 import { readIdentityFile } from '../../member/identity-file.ts';
 import { capabilitiesIn, LIVE_SETTINGS } from '../../member/managed/cluster-settings.ts';
 import { JOIN_CALLS } from '../../member/managed/declared-calls.ts';
@@ -40,7 +41,7 @@ import { placeOf } from './member-place.ts';
 const NOT_FOR_UNITS =
   /^(data-dir|name|consensus|force-new-cluster|give-up-groups|update-peer-urls|initial-cluster)$/;
 
-export async function runManaged(command: ManagedCommand, givenArguments: readonly string[]): Promise<void> {
+export async function runManaged(command: 'init' | 'join', givenArguments: readonly string[]): Promise<void> {
   // This also hides the token from the list of processes.
   process.title = `synod ${command}`;
   const warnings: string[] = [];
@@ -48,12 +49,7 @@ export async function runManaged(command: ManagedCommand, givenArguments: readon
     command,
     givenArguments,
     (text) => void warnings.push(text),
-  ).catch((error: Error) => {
-    if (![ConfigFailure, JoinRefusal, StartFailure, BackupProblem].some((kind) => error instanceof kind))
-      throw error;
-    sayOnStderr(`synod ${command}: ${error.message}`);
-    exitServer(error instanceof ConfigFailure ? EXIT_USAGE : EXIT_FAILED);
-  });
+  ).catch((error: Error) => endWith(command, error));
   await runMember(config, warnings, async (log, tuning) => {
     const { ManagedMember } = await import('../../member/managed/managed-member.ts');
     const member = new ManagedMember({ home, given: line, log, tuning });
@@ -75,6 +71,14 @@ export async function runManaged(command: ManagedCommand, givenArguments: readon
   });
 }
 
+/** Throws an error that is a bug. */
+export function endWith(command: ManagedCommand, error: Error): never {
+  if (![ConfigFailure, JoinRefusal, StartFailure, BackupProblem].some((kind) => error instanceof kind))
+    throw error;
+  sayOnStderr(`synod ${command}: ${error.message}`);
+  exitServer(error instanceof ConfigFailure ? EXIT_USAGE : EXIT_FAILED);
+}
+
 async function prepare(
   command: ManagedCommand,
   givenArguments: readonly string[],
@@ -89,8 +93,18 @@ async function prepare(
     await renewObserverHome(existing, parseJoinToken(line.token, 'observer'), warn);
   else if (existing !== undefined && line.token !== undefined) await renewSecrets(existing, line.token, warn);
   const home = existing ?? (await (command === 'init' ? foundCluster : joinCluster)(line));
-  const { settings } = home.record.setup;
   if (existing !== undefined && line.flags.has('update-peer-urls')) await move(home, line, warn);
+  return { line, home, config: await prepareMachine(command, home, line, warn) };
+}
+
+/** For each start, once there is a home. Rejects with ConfigFailure. */
+export async function prepareMachine(
+  command: ManagedCommand,
+  home: MemberHome,
+  line: ManagedLine,
+  warn: (message: string) => void,
+): Promise<MemberConfig> {
+  const { settings } = home.record.setup;
   const zone = line.flags.get('zone')?.text;
   if (zone !== undefined) home.record = { ...home.record, zone };
   const namespacePortOffset = line.flags.get('namespace-port-offset')?.text;
@@ -101,7 +115,7 @@ async function prepare(
   if (home.record.isFounding && home.record.restoredFrom === undefined) await equipping;
   // A member with data serves what it can. The capability reports what it lacks, and picks it up later.
   else equipping.catch(({ message }: Error) => sayOnStderr(`synod ${command}: ${message}`));
-  return { line, home, config };
+  return config;
 }
 
 async function move(home: MemberHome, line: ManagedLine, warn: (message: string) => void): Promise<void> {

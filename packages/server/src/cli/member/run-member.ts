@@ -17,7 +17,10 @@ import { READY_MESSAGE, REMOVED_MESSAGE, tellSystemd } from '../../terminal/proc
 import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
 import { exitServer, stopAsked } from '../../terminal/process/stop-asked.ts';
 
-type StartedMember = Pick<RunningMember, 'ready' | 'failed' | 'removed' | 'stop'>;
+interface StartedMember extends Pick<RunningMember, 'ready' | 'failed' | 'removed' | 'stop'> {
+  /** Holds up a stop that a signal has asked for. */
+  untilMayStop?(): Promise<void>;
+}
 
 /** Longer than all hand-overs together. */
 const STOP_MS_MAX = 45_000;
@@ -95,8 +98,8 @@ export async function runMember(
   });
   member.removed.then(() => tell(REMOVED_MESSAGE));
   member.failed.then((reason) => end(log, `cannot go on: ${reason}`));
-  const why = await Promise.race([stopped, member.removed]);
-  if (why !== undefined) log.error(why);
+  const why = await Promise.race([stopped.then(() => member.untilMayStop?.()), member.removed]);
+  if (why !== undefined) log[stopping.signal.aborted ? 'info' : 'error'](why);
   tellSystemd('STOPPING=1', log.warn);
   setTimeout(() => giveUpStopping(log), STOP_MS_MAX);
   await member.stop();

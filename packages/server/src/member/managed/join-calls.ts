@@ -13,9 +13,10 @@ import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { answered, type OwnCall, OwnCallError, textIn } from '../../host/own-calls.ts';
 import { read } from '../../host/service-calls.ts';
-import { currentPassphrases } from '../../services/access-keys/secret-seal.ts';
+import { currentPassphrases, isSameSecret } from '../../services/access-keys/secret-seal.ts';
 import { forgetIfAbsent, isAbsent } from '../../services/health/observer-list.ts';
-import { admitByToken } from '../../services/joining/token-check.ts';
+import { admitByToken, KEY_TOKEN_ID, secretOfKey } from '../../services/joining/token-check.ts';
+import { canOpen } from './authority.ts';
 
 export interface JoinOffer {
   readonly consensus: ProtocolName;
@@ -36,21 +37,39 @@ export interface ObserverWelcome extends JoinOffer {
   readonly peerUrls: readonly string[];
 }
 
-export function joinActions(host: Host, control: MemberControl) {
+export function joinActions(host: Host, control: MemberControl, admitsByKey: boolean) {
+  const admitVoter = (call: OwnCall): Promise<unknown> =>
+    admitsByKey && textIn(call, 'tokenId') === KEY_TOKEN_ID
+      ? admitByKey(host, call)
+      : admitByToken(host, call, 'voter');
   return {
-    show: (_: object, call: OwnCall) => admitByToken(host, call, 'voter').then(() => offerOf(host)),
-    enter: (_: Record<'name' | 'peerUrls', string>, call: OwnCall) => welcomeMember(host, control, call),
+    show: (_: object, call: OwnCall) => admitVoter(call).then(() => offerOf(host)),
+    enter: (_: Record<'name' | 'peerUrls', string>, call: OwnCall) =>
+      admitVoter(call).then(() => welcomeMember(host, control, call)),
     observe: (_: { readonly name: string }, call: OwnCall) => welcomeObserver(host, call),
     /** For a member that was down during a rotation of secrets. */
     async renew(_: object, call: OwnCall) {
-      await admitByToken(host, call, 'voter');
+      await admitVoter(call);
       return { ...(await offerOf(host)), passphrases: currentPassphrases(host.config.accessKeyPassphrases) };
     },
   };
 }
 
+/** MS2. A member that lags behind a rotation of secrets would take the old key, so it takes none. */
+async function admitByKey({ service, config }: Host, call: OwnCall): Promise<void> {
+  const setup = answered(await read(service, setupModule, true, (state) => state.setup!));
+  const passphrases = currentPassphrases(config.accessKeyPassphrases);
+  if (
+    !canOpen(setup.members, passphrases) ||
+    !isSameSecret(textIn(call, 'tokenSecret'), secretOfKey(passphrases[0]!))
+  )
+    throw new OwnCallError(
+      STATUS.permissionDenied,
+      'this machine’s cluster.key is not the newest. Give it the one from a member’s data directory.',
+    );
+}
+
 async function welcomeMember(host: Host, control: MemberControl, call: OwnCall): Promise<JoinWelcome> {
-  await admitByToken(host, call, 'voter');
   const name = textIn(call, 'name');
   const peerUrls = urlsOf({ text: textIn(call, 'peerUrls'), origin: 'peerUrls' });
   const idAt = (count: number): string =>

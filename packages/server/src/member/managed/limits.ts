@@ -26,6 +26,12 @@ export const EXPIRED_TOKEN_KEPT_MS = 7 * DAY_MS;
 /** A member uses this many ports, from its base port on. */
 export const PORT_COUNT = 10;
 
+/** How often the leader of a set reads its size, and a machine without data looks for the cluster. */
+export const SET_LOOK_MS = 1_500;
+/** How often the leader of a set compares the platform's secrets with the cluster's, unless the cluster's have changed. */
+export const SET_SECRETS_MS = 10_000;
+export const SET_SIZE_MAX = 64;
+
 /** Every further voter slows each write. */
 export const VOTERS_MAX = 7;
 /** An election and a restart must fit into the silence after which autopilot removes a member. */

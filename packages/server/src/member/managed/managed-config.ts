@@ -1,6 +1,6 @@
 /** The configuration of a managed member: what follows from its place, then the cluster's settings, then its own flags. */
 
-import { isIPv6 } from 'node:net';
+import { isIPv4, isIPv6 } from 'node:net';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
 import { knownInterfaces } from '@synod/network/sockets/default-host.ts';
@@ -24,12 +24,16 @@ import type { MemberHome, MemberPlace } from './member-home.ts';
 export interface ManagedStart {
   readonly flags: GivenFlags;
   readonly sources: ConfigSources;
+  /** It is a start of `synod assemble`. */
+  readonly isOfSet?: boolean;
   /** An observer inside an application has none of the usual ports, and adapts its configuration with this. */
   readonly embed?: (config: MemberConfig) => MemberConfig;
 }
 
 export const PEER_OFFSET = 1;
 export const DASHBOARD_OFFSET = 5;
+/** Only the machines of a set have this port. */
+export const SET_OFFSET = 10;
 
 /** Reads no file of the home, so it also works before there is one. @throws ConfigFailure */
 export function managedConfig(
@@ -59,7 +63,7 @@ export function managedConfig(
   add({ ...memberFlags(home, capabilities), zone, 'namespace-port-offset': namespacePortOffset });
   if (!embed)
     add({
-      'listen-peer-urls': listenUrl(home, PEER_OFFSET),
+      'listen-peer-urls': listenUrl(home.record, PEER_OFFSET),
       'initial-advertise-peer-urls': peerUrlOf(home.record),
     });
   if (!isWitness && !embed) add(clientFlags(home, capabilitiesIn(capabilities, settings)));
@@ -170,19 +174,21 @@ function clientFlags(home: MemberHome, on: readonly Capability[]): Record<string
     .filter(({ isServedByObservers }) => isServedByObservers || !observes)
     .flatMap(({ dev }) => dev.ports);
   return {
-    'listen-client-urls': listenUrl(home, 0),
+    'listen-client-urls': listenUrl(home.record, 0),
     'advertise-client-urls': `https://${hostAndPort(address, basePort)}`,
-    'listen-dashboard-urls': listenUrl(home, DASHBOARD_OFFSET),
-    ...Object.fromEntries(ports.map(({ flag, offset, scheme }) => [flag, listenUrl(home, offset, scheme)])),
+    'listen-dashboard-urls': listenUrl(home.record, DASHBOARD_OFFSET),
+    ...Object.fromEntries(
+      ports.map(({ flag, offset, scheme }) => [flag, listenUrl(home.record, offset, scheme)]),
+    ),
   };
 }
 
 /** A host name, or the address of a router in front, may lead to any address of this machine. */
-function listenUrl({ record: { address, basePort } }: MemberHome, offset: number, scheme = 'https'): string {
-  const isOwn =
-    isLoopbackHost(address) ||
-    Object.values(knownInterfaces())
-      .flat()
-      .some((one) => one?.address === address);
-  return `${scheme}://${hostAndPort(isOwn ? address : isIPv6(address) ? '::' : '0.0.0.0', basePort + offset)}`;
+export function listenUrl({ address, basePort }: MemberPlace, offset: number, scheme = 'https'): string {
+  const own = Object.values(knownInterfaces()).flatMap((ofInterface) => ofInterface ?? []);
+  const isOwn = isLoopbackHost(address) || own.some((one) => one.address === address);
+  // A name may lead to an IPv6 address. A socket on :: takes IPv4 too.
+  const hasIPv6 = own.some((one) => one.family === 'IPv6' && !one.internal && one.scopeid === 0);
+  const any = isIPv6(address) || (hasIPv6 && !isIPv4(address)) ? '::' : '0.0.0.0';
+  return `${scheme}://${hostAndPort(isOwn ? address : any, basePort + offset)}`;
 }

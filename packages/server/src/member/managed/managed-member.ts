@@ -46,6 +46,7 @@ export interface ManagedMemberParts {
 }
 
 const REJOIN = 'move its data directory away, and run `synod join` with a new token.';
+const REJOIN_IN_SET = 'delete its volume or its data directory, and start it again.';
 
 export class ManagedMember {
   private readonly parts: ManagedMemberParts;
@@ -60,12 +61,12 @@ export class ManagedMember {
   readonly removed = this.removal.promise;
   /** Of the latest start. Defined once the member is ready. */
   host!: Host;
+  control!: MemberControl;
+  isServing = false;
+  readonly settings: RollingSettings;
   private member!: RunningMember;
-  private control!: MemberControl;
   private role!: ManagedRole;
-  private readonly settings: RollingSettings;
   private readonly tasks: Tasks;
-  private isServing = false;
   private restarting: Promise<unknown> | undefined;
 
   constructor(parts: ManagedMemberParts) {
@@ -142,21 +143,22 @@ export class ManagedMember {
         beforeServing: () => secureCluster(this.host, home.record.setup),
       },
     );
+    const rejoin = given.isOfSet ? REJOIN_IN_SET : REJOIN;
     void this.member.removed.then(() =>
       this.removal.resolve(
-        `this member has been removed from the cluster, by an operator or by autopilot after a long silence. To let it in again, ${REJOIN}`,
+        `this member has been removed from the cluster, by an operator or by autopilot after a long silence. To let it in again, ${rejoin}`,
       ),
     );
     void this.member.failed.then((reason) =>
       this.failure.resolve(
-        reason.includes('synod member add') ? `${reason} In a managed cluster, instead ${REJOIN}` : reason,
+        reason.includes('synod member add') ? `${reason} In a managed cluster, instead ${rejoin}` : reason,
       ),
     );
   }
 
   /** For each start, also that after a repair. */
   private attach(host: Host, control: MemberControl): void {
-    const { home } = this.parts;
+    const { home, given, tuning } = this.parts;
     this.host = host;
     this.control = control;
     this.role = takeRole({
@@ -164,6 +166,7 @@ export class ManagedMember {
       host,
       control,
       home,
+      admitsByKey: given.isOfSet === true,
       settings: () => autopilotSettings(this.newestSettings),
     });
     this.settings.attach(control.ports);
@@ -180,6 +183,7 @@ export class ManagedMember {
     host.checks.ofCluster.push(() =>
       rotationFindings(home, control.ports.cluster.machine.state(setupModule).setup),
     );
+    tuning.onHost?.(host, control);
   }
 
   private async follow(): Promise<void> {

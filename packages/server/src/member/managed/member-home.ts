@@ -30,6 +30,8 @@ export interface HomeRecord extends MemberPlace {
   readonly isFounding?: boolean;
   /** The `--restore` of its first start. */
   readonly restoredFrom?: string | undefined;
+  /** Only in a set. `left`: it ran until the cluster had taken over all its data. */
+  readonly removal?: 'left' | 'removed';
   /** Secret. Keys for rotations that may yet begin. */
   readonly offeredKeys?: readonly string[] | undefined;
   /** The authorities are the newest that the member has seen. The settings are the newest with which it could start. */

@@ -37,6 +37,8 @@ interface RoleParts {
   readonly host: Host;
   readonly control: MemberControl;
   readonly home: MemberHome;
+  /** Whether `cluster.key` counts as a join token. */
+  readonly admitsByKey: boolean;
   readonly settings: () => AutopilotSettings;
 }
 
@@ -44,7 +46,7 @@ export function takeRole(parts: RoleParts): ManagedRole {
   return parts.home.record.observes === undefined ? memberRole(parts) : observerRole(parts);
 }
 
-function memberRole({ capabilities, host, control, home, settings }: RoleParts): ManagedRole {
+function memberRole({ capabilities, host, control, home, admitsByKey, settings }: RoleParts): ManagedRole {
   const { ports } = control;
   const spareCount = (): number => ports.cluster.machine.directory.list().filter(isSpare).length;
   const { observe } = new AutopilotDesk(host, settings, spareCount);
@@ -54,7 +56,7 @@ function memberRole({ capabilities, host, control, home, settings }: RoleParts):
   serveKeys(host, home, capabilities);
   host.calls.serve(CLUSTER_CALLS, () => clusterActions(parts));
   host.calls.serve(SECRET_CALLS, async () => (await import('./secret-calls.ts')).secretActions(parts));
-  host.calls.serve(JOIN_CALLS, () => joinActions(host, control));
+  host.calls.serve(JOIN_CALLS, () => joinActions(host, control, admitsByKey));
   return {
     knowsSetup: () => true,
     async takePlace() {

@@ -12,7 +12,7 @@ import { read, submit } from '../../host/service-calls.ts';
 import { addAccessKey } from '../../services/access-keys/access-key-calls.ts';
 import { openSecret } from '../../services/access-keys/secret-seal.ts';
 import type { ClusterParts } from './cluster-calls.ts';
-import { clientUrlsOf, credentialsText } from './credentials.ts';
+import { type CredentialsOrder, clientUrlsOf, credentialsText } from './credentials.ts';
 
 /** Enables authentication, and then enters the setup, which marks the work as done. A founder that was killed repeats it. */
 export async function secureCluster({ service, passwords }: Host, setup: ClusterSetup): Promise<void> {
@@ -57,10 +57,11 @@ export async function adminText(
   setup: ClusterSetup,
   key: { readonly id: string; readonly secret: string },
   authorityFile: string,
+  form: Pick<CredentialsOrder, 'format' | 'via'> = { format: 'shell' },
 ): Promise<string> {
   return credentialsText({
+    ...form,
     capabilities,
-    format: 'shell',
     user: ROOT,
     keyId: key.id,
     secret: key.secret,

@@ -1,5 +1,5 @@
 /** A member's check of the token that `callWithToken` presents. */
-import { hash } from 'node:crypto';
+import { createHmac, hash } from 'node:crypto';
 import {
   type ClusterSetup,
   roleOfToken,
@@ -11,7 +11,17 @@ import { STATUS } from '@synod/network/grpc/status.ts';
 import type { Host } from '../../host/host.ts';
 import { answered, type OwnCall, OwnCallError, textIn } from '../../host/own-calls.ts';
 import { read } from '../../host/service-calls.ts';
-import { newTokenAdvice, pinOf, wrongRoleText } from './join-token.ts';
+import { newTokenAdvice, pinOf, TOKEN_SECRET_BYTES, wrongRoleText } from './join-token.ts';
+
+/** The machines of a set derive a token from `cluster.key`. The id of a stored token is hexadecimal. */
+export const KEY_TOKEN_ID = 'key';
+
+export function secretOfKey(passphrase: string): string {
+  return createHmac('sha256', passphrase)
+    .update('synod join token')
+    .digest()
+    .toString('hex', 0, TOKEN_SECRET_BYTES);
+}
 
 /** The secret is random, so a fast hash is enough, and the time of a comparison reveals nothing of it. */
 export function hashOfSecret(secret: string): string {

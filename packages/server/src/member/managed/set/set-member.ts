@@ -1,0 +1,227 @@
+/** Runs a managed member in a set. It follows the size and the command line, and stops only when the others can do without it. */
+import { existsSync, readFileSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { MEMBER_CALLER } from '@synod/coordination';
+import { trySettings } from '@synod/coordination/control/managed/rolling-settings.ts';
+import { removeSurplus, SetStop, type StopWait } from '@synod/coordination/control/managed/set-departure.ts';
+import { greetOthers } from '@synod/coordination/control/managed/set-entry.ts';
+import { Tasks } from '@synod/coordination/control/task.ts';
+import { type ClusterSettings, setupModule } from '@synod/coordination/setup/setup-module.ts';
+import { listText } from '@synod/dashboard/text/quantities.ts';
+import { NODE_RUNTIME } from '../../../base/runtime/runtime.ts';
+import { type HealthFinding, warning } from '../../../host/health.ts';
+import { unreadiness } from '../../../host/readiness.ts';
+import { parseJoinToken, pinOf } from '../../../services/joining/join-token.ts';
+import { callWithToken } from '../../../services/joining/token-call.ts';
+import { commitSetup } from '../cluster-calls.ts';
+import { JOIN_CALLS } from '../declared-calls.ts';
+import { SET_LOOK_MS, SET_SECRETS_MS, UPKEEP_MS } from '../limits.ts';
+import { ManagedMember, type ManagedMemberParts } from '../managed-member.ts';
+import type { MemberSet } from './member-set.ts';
+import { removedDirectory } from './set-directory.ts';
+import { greet, type OwnGreeting, type SetPortAnswers, tokenOfKey } from './set-port.ts';
+import { fillAdminSecret, followRootPassword } from './set-secrets.ts';
+
+export interface SetMemberParts extends ManagedMemberParts {
+  readonly set: MemberSet;
+  readonly rootPasswordFile: string | undefined;
+  /** These settings, and over them the capabilities and live settings of the command line. */
+  readonly withOptions: (settings: ClusterSettings) => ClusterSettings;
+}
+
+const STOP_WAITS: Readonly<Record<StopWait, string>> = {
+  removal:
+    'stops when it has been removed and has handed over its data, because the set has become smaller. See `synod health`',
+  turn: 'stops when the others can do without it. `synod health --without` tells why they cannot. A second signal stops it at once',
+};
+
+export class SetMember implements SetPortAnswers {
+  readonly ready: Promise<void>;
+  readonly failed: Promise<string>;
+  readonly removed: Promise<string>;
+  private readonly parts: SetMemberParts;
+  private readonly member: ManagedMember;
+  private readonly tasks: Tasks;
+  private isReady = false;
+  private hasGivenOptions = false;
+  private hasWaitedForRemoval = false;
+  /** As this member last read it while it led. */
+  private size: number | undefined;
+  /** What the platform was last given, and when. */
+  private handedOver: { readonly facts: unknown; readonly atMs: number } | undefined;
+
+  constructor(parts: SetMemberParts) {
+    const { home, log, tuning } = parts;
+    this.parts = parts;
+    this.tasks = new Tasks(NODE_RUNTIME, log);
+    this.member = new ManagedMember({
+      ...parts,
+      tuning: { ...tuning, onHost: ({ checks }) => void checks.ofMember.push(() => [...this.findings()]) },
+    });
+    this.failed = this.member.failed;
+    this.ready = this.member.ready.then(() => {
+      this.isReady = true;
+    });
+    this.removed = this.member.removed.then(() => {
+      home.update({ removal: this.hasWaitedForRemoval ? 'left' : 'removed' });
+      return 'this member has been removed from the cluster. At its next start it joins as a new member, if its number is below the size of the set';
+    });
+  }
+
+  /** @throws StartFailure (as a rejection) */
+  async start(): Promise<void> {
+    const { tasks, member } = this;
+    await member.start();
+    tasks.repeat('take the options of its command line into the settings', UPKEEP_MS, () =>
+      this.giveOptions(),
+    );
+    tasks.repeat('follow the size of the set', SET_LOOK_MS, () => this.followSize());
+    tasks.repeat('keep the secrets of the set current', UPKEEP_MS, () => this.keepSecrets());
+    tasks.repeat('get the new secrets of the cluster', SET_LOOK_MS, () => this.catchUpWithRotation());
+  }
+
+  passphrase(): string | undefined {
+    return this.parts.home.passphrases[0];
+  }
+
+  greeting(): OwnGreeting {
+    // The whole cluster may be stopping, and its volumes may be about to go.
+    if (!this.isServing || this.member.settings.isStopping) return { state: 'used' };
+    const pin = pinOf(this.parts.home.record.setup.clients.trusted[0]!);
+    return { state: 'serving', cluster: { pin, clusterId: this.member.host.service.clusterId } };
+  }
+
+  async unreadiness(): Promise<string | undefined> {
+    return this.isServing ? await unreadiness(this.member.host) : 'this member does not serve yet';
+  }
+
+  /** The member goes on serving meanwhile. */
+  async untilMayStop(): Promise<void> {
+    const { member, parts } = this;
+    const stop = new SetStop(member.settings);
+    for (
+      let told: StopWait | undefined;
+      member.control !== undefined;
+      await delay(UPKEEP_MS * (1 + Math.random()))
+    ) {
+      const size = await parts.set.size().catch(() => undefined);
+      const wait = await stop.look(member.control, { size, numberOf: parts.set.numberOf }, member.isServing);
+      if (wait === undefined) return;
+      if (wait !== told) parts.log.info(STOP_WAITS[wait]);
+      told = wait;
+      this.hasWaitedForRemoval ||= wait === 'removal';
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.tasks.isStopped = true;
+    await this.member.stop();
+  }
+
+  private get isServing(): boolean {
+    return this.isReady && this.member.isServing;
+  }
+
+  private get leads(): boolean {
+    return (
+      this.isServing && this.member.control.ports.cluster.knownLeader === this.member.host.service.memberId
+    );
+  }
+
+  private get members() {
+    return this.member.control.ports.cluster.machine.directory.list();
+  }
+
+  /** Once for each start, so that members with different command lines do not undo each other's changes for ever. */
+  private async giveOptions(): Promise<void> {
+    if (this.hasGivenOptions || !this.isServing) return;
+    const { host, control } = this.member;
+    const setup = control.ports.cluster.machine.state(setupModule).setup!;
+    const settings = this.parts.withOptions(setup.settings);
+    if (!isDeepStrictEqual(settings, setup.settings)) {
+      await trySettings(control.ports, settings);
+      const changed = { ...setup, settings, version: setup.version + 1 };
+      await commitSetup(host, { module: 'setup', kind: 'replaceSetup', setup: changed }, MEMBER_CALLER);
+      this.parts.log.info('took the options of its command line into the settings of the cluster');
+    }
+    this.hasGivenOptions = true;
+  }
+
+  private async followSize(): Promise<void> {
+    if (!this.leads) return;
+    const { set } = this.parts;
+    this.size = await set.size();
+    await removeSurplus(this.member.control, { size: this.size, numberOf: set.numberOf });
+  }
+
+  /** A new cluster gives out no credentials until it has a second voter. So no client's write is on the founder's disk alone (MS1). */
+  private async keepSecrets(): Promise<void> {
+    const { set, home, log, given, rootPasswordFile } = this.parts;
+    if (!this.leads) return;
+    const facts = [home.record.setup, readFileSync(home.files.admin, 'utf8')];
+    const { handedOver } = this;
+    const isRecent = handedOver !== undefined && performance.now() - handedOver.atMs < SET_SECRETS_MS;
+    if (isRecent && isDeepStrictEqual(facts, handedOver.facts)) return;
+    if (this.members.filter(({ isLearner }) => !isLearner).length === 1 && this.size !== 1) return;
+    const { host } = this.member;
+    if (rootPasswordFile !== undefined && (await followRootPassword(host, rootPasswordFile)))
+      log.info('gave root the password of --root-password-file');
+    const parts = { host, home, capabilities: given.sources.capabilities };
+    if (set.statefulSet !== undefined && (await fillAdminSecret(parts, set.statefulSet)))
+      log.info(`put root’s credentials into the Secret ${set.statefulSet.name}-admin`);
+    if (set.keyFile === undefined) await set.keepPassphrases(home.passphrases);
+    else if ((await set.passphrases())[0] !== home.passphrases[0])
+      throw new Error(
+        `${set.keyFile} begins with another line than the cluster’s key, so no new machine can join. Copy ${home.files.clusterKey} into that file or its Secret`,
+      );
+    this.handedOver = { facts, atMs: performance.now() };
+  }
+
+  /** A member that was away during a rotation of secrets reaches nobody. The platform has the new key. */
+  private async catchUpWithRotation(): Promise<void> {
+    const { set, home, log } = this.parts;
+    if (this.member.host?.service.hasLeader !== false) return;
+    const [passphrase] = await set.passphrases();
+    if (passphrase === undefined || home.passphrases.includes(passphrase)) return;
+    const placeOf = (number: number) => ({ ...home.record, address: set.addressOf(number) });
+    const hail = async (number: number) => ({ ...(await greet(placeOf(number), passphrase)), number });
+    const heard = await greetOthers({ number: set.number, greet: hail }, await set.size());
+    const other = heard.find(({ cluster }) => cluster?.clusterId === this.member.host.service.clusterId);
+    if (other === undefined) return;
+    const token = parseJoinToken(tokenOfKey(passphrase, other.cluster!, [placeOf(other.number)]), 'voter');
+    const { setup, passphrases } = (await callWithToken(token, JOIN_CALLS, 'renew', {})).output;
+    home.keepPassphrases(passphrases);
+    home.update({ setup: { ...setup, settings: home.record.setup.settings } });
+    log.info('took the secrets of a rotation that it had missed');
+  }
+
+  /** All are warnings, because the cluster serves without its platform. */
+  private *findings(): Generator<HealthFinding> {
+    const { set, home } = this.parts;
+    for (const [task, reason] of this.tasks.troubles)
+      yield warning(`It cannot ${task}: ${reason.replace(/\.$/, '')}.`, 'It tries again by itself.');
+    const numbers = this.members.map(set.numberOf);
+    const size = (this.leads && this.size) || 0;
+    const absent = Array.from({ length: size }, (_, number) => number)
+      .filter((number) => !numbers.includes(number))
+      .map((number) => set.nameOf(number));
+    if (absent.length > 0)
+      yield warning(
+        `Its set lacks ${listText(absent)}.`,
+        'Start each missing machine. If it runs, its log says what it waits for.',
+      );
+    for (const number of numbers)
+      if (size > 0 && (number ?? 0) >= size)
+        yield warning(
+          `${set.nameOf(number!)} is beyond the size of its set.`,
+          'Stop that machine, unless it is stopping already. It then leaves the cluster.',
+        );
+    const removed = removedDirectory(home.directory);
+    if (existsSync(removed))
+      yield warning(
+        `It keeps the data of a member that was removed without a hand-over, in ${removed}.`,
+        'Delete that directory if the cluster lacks nothing.',
+      );
+  }
+}
