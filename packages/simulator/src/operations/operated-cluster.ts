@@ -50,6 +50,8 @@ export class OperatedCluster implements ManagedWorld {
   readonly lineage: Lineage;
   readonly writers: GroupWriter[] = [];
   readonly tally: Record<string, number> = {};
+  /** A platform such as Kubernetes runs the machines. */
+  readonly isSet: boolean;
   /** When the faults ended. */
   healedMs = Number.POSITIVE_INFINITY;
   /** The plan that the operator last agreed to. Undefined: no recovery is under way. */
@@ -68,6 +70,7 @@ export class OperatedCluster implements ManagedWorld {
     const random = new SeededRandom(options.seed, 'operations');
     this.seed = options.seed;
     this.random = random;
+    this.isSet = new SeededRandom(options.seed, 'set').chance(0.3);
     this.layout = random.pick(LAYOUTS);
     this.mishapChance = options.faults?.includes('crash') === false ? 0 : random.pick([0, 0.03, 0.15]);
     const members = random.pick([3, 3, 4, 5, 5]);

@@ -4,6 +4,7 @@ import type { ConsensusCore } from '@synod/consensus';
 import type { Timeouts } from '@synod/consensus/core/timeouts.ts';
 import type { ClusterClock } from '@synod/coordination/control/cluster-clock.ts';
 import type { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
+import type { Greeting } from '@synod/coordination/control/managed/set-entry.ts';
 import { MANAGED, type ManagedStanding } from '@synod/coordination/control/managed/standings.ts';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
 import { type MemberReport, REPORT } from '@synod/coordination/control/member-report.ts';
@@ -17,6 +18,10 @@ export interface OperationMutant extends Mutant {
   readonly control?: (control: MemberControl) => void;
   /** Returns what the admission of a machine works with. */
   readonly admitting?: (control: MemberControl) => MemberControl;
+  /** The same for the removal of a set's surplus members. */
+  readonly shrinking?: (control: MemberControl) => MemberControl;
+  /** Changes what a machine without data hears. */
+  readonly greeting?: (greeting: Greeting) => Greeting;
   /** Changes what the operator and the trials see. */
   readonly survey?: (survey: Survey) => void;
   readonly clock?: (clock: ClusterClock) => void;
@@ -137,6 +142,29 @@ export const OPERATION_MUTANTS: readonly OperationMutant[] = [
     of: 'MC9',
     what: 'only the command takes a setting back that the members cannot start with',
     settings: (settings) => void Object.assign(settings, { takeBack: async () => {} }),
+  },
+  {
+    name: 'silence-counts-as-empty',
+    of: 'MS1',
+    what: 'a machine without data founds a cluster if no other answers',
+    greeting: ({ number, state }) => ({ number, state: state === 'silent' ? 'new' : state }),
+  },
+  {
+    name: 'stops-unannounced',
+    of: 'MS3',
+    what: 'a member asks whether it may stop without saying that it wants to',
+    settings(settings) {
+      settings.claimStop = (isTurn) => isTurn();
+    },
+  },
+  {
+    name: 'shrinks-unasked',
+    of: 'MS4',
+    what: 'a surplus member that is down is removed, although a group needs it',
+    shrinking: (control) => ({
+      ...control,
+      departures: Object.create(control.departures, { objectToReplacement: { value: async () => [] } }),
+    }),
   },
   {
     name: 'laggard-hides-groups',

@@ -11,6 +11,7 @@ import { require } from '../model/rule-broken.ts';
 import type { ManagedMachine } from './managed-machine.ts';
 import { MACHINES_MAX, type OperatedCluster } from './operated-cluster.ts';
 import { recoverWithout } from './recover-command.ts';
+import { SetPlatform } from './set-platform.ts';
 
 const LISTED_MAX = 7;
 const GROUPS_MAX = 4;
@@ -48,7 +49,15 @@ export class Operator {
       this.loseCurrentHosts,
     ];
     const chosen = all.filter(() => random.chance(0.4));
-    this.operations = [random.pick(all), ...chosen].map((operation) => operation.bind(this));
+    const platform = new SetPlatform(cluster);
+    const ofSet = [
+      () => platform.restartSeveral(),
+      () => this.resize(platform),
+      () => this.loseVolume(platform),
+    ];
+    this.operations = [random.pick(all), ...chosen, ...(cluster.isSet ? [...ofSet, ...ofSet] : [])].map(
+      (operation) => operation.bind(this),
+    );
   }
 
   async operate(untilMs: number): Promise<void> {
@@ -207,6 +216,24 @@ export class Operator {
         () => this.repair(victim),
         async () => {},
       ])();
+  }
+
+  private async resize(platform: SetPlatform): Promise<void> {
+    const { cluster } = this;
+    const { random, time } = cluster;
+    for (let missing = 5 - cluster.listed.length; missing > 0; missing--) await this.grow();
+    // Two of five members are the majority of a group with three copies.
+    const name = random.pick(cluster.living.filter((one) => one !== cluster.everywhere));
+    if (name !== undefined) await this.command({ module: 'placements', kind: 'setCopies', name, copies: 3 });
+    await time.sleep(random.between(0, 15_000));
+    await platform.shrink(name);
+  }
+
+  private async loseVolume(platform: SetPlatform): Promise<void> {
+    const victim = this.cluster.random.pick(this.running);
+    if (!(await this.canDoWithout([victim]))) return;
+    victim.destroy();
+    await platform.replaceVolume(victim, () => this.join(victim, victim));
   }
 
   /** The machine has lost its journal, and asks for a new id. */
