@@ -35,6 +35,7 @@ import { type CommandTable, wholeWord } from './command-table.ts';
 
 /** Runs a command line that does not begin with the name of another command, and ends the process. */
 export async function runClientProcess(argv: readonly string[]): Promise<void> {
+  loadCredentials();
   const line = argv.slice(2);
   const [first] = wordsBesideFlags(line, GLOBAL_FLAGS);
   const word = first === undefined ? undefined : line[first]!;
@@ -46,20 +47,19 @@ export async function runClientProcess(argv: readonly string[]): Promise<void> {
     return await runCommandLine([...argv.slice(0, 2), ...line.slice(first ?? 0)]);
   }
   const terminal = processTerminal();
-  const exitCode = await runClientCommand(line, { ...storedCredentials(), ...process.env }, terminal);
+  const exitCode = await runClientCommand(line, process.env, terminal);
   await allWritten();
   // Open standard input and signal handlers would keep the process alive.
   process.exit(terminal.isUnread ? EXIT_FAILED : exitCode);
 }
 
 /** For `kubectl exec` and `docker exec`, which source no file. The key for Synod's own S3 must not reach a backup's target. */
-function storedCredentials(): NodeJS.ProcessEnv {
+function loadCredentials(): void {
   const path = process.env['SYNOD_CREDENTIALS'];
-  if (!path || !existsSync(path)) return {};
-  const variables = Object.entries(
-    process.getBuiltinModule('node:util').parseEnv(readFileSync(path, 'utf8')),
-  );
-  return Object.fromEntries(variables.filter(([name]) => !name.startsWith('AWS_')));
+  if (!path || !existsSync(path)) return;
+  const variables = process.getBuiltinModule('node:util').parseEnv(readFileSync(path, 'utf8'));
+  for (const [name, text] of Object.entries(variables))
+    if (!name.startsWith('AWS_')) process.env[name] ??= text;
 }
 
 async function commandsFor(line: readonly string[]): Promise<CommandTable> {

@@ -34,6 +34,8 @@ export type StopWait = 'removal' | 'turn';
 /** For a member that was asked to stop. */
 export class SetStop {
   private readonly settings: RollingSettings;
+  /** By the last size that the platform has told. */
+  private isSurplus = false;
   private allStopSinceMs: number | undefined;
 
   constructor(settings: RollingSettings) {
@@ -46,15 +48,18 @@ export class SetStop {
     const { cluster, nowMs } = control.ports;
     const { memberId: self, isLearner } = cluster.service;
     const facts = cluster.machine.directory.member(self);
-    const isLeaving = cluster.machine.directory.standing(self) === 'leaving';
-    if (isLeaving || (facts !== undefined && isSurplus(shape, facts))) return 'removal';
-    if (!isServing || isLearner) return undefined;
+    if (shape.size !== undefined) this.isSurplus = facts !== undefined && isSurplus(shape, facts);
+    const leaves = this.isSurplus || cluster.machine.directory.standing(self) === 'leaving';
+    // A surplus machine is not started again, so it stays also without a majority. Only the end of the whole set lets it go.
+    if (leaves && shape.size) return 'removal';
+    if (!leaves && (!isServing || isLearner)) return undefined;
     const mayStop = await this.settings.claimStop(async () => {
       const members = await standingsOf(control.ports);
       this.allStopSinceMs = allStop(members) ? (this.allStopSinceMs ?? nowMs()) : undefined;
-      return nowMs() - (this.allStopSinceMs ?? nowMs()) >= ALL_STOP_MS || (await isTurn(control, members));
+      const isOver = nowMs() - (this.allStopSinceMs ?? nowMs()) >= ALL_STOP_MS;
+      return isOver || (!leaves && (await isTurn(control, members)));
     });
-    return mayStop ? undefined : 'turn';
+    return mayStop ? undefined : leaves ? 'removal' : 'turn';
   }
 }
 

@@ -76,9 +76,8 @@ export class MemberSet {
     return text ? passphrasesOf(KEY_NAME, `the Secret ${this.statefulSet!.name}-key`, () => text) : [];
   }
 
-  /** Resolves to whether the Secret has changed. */
-  async keepPassphrases(passphrases: readonly string[]): Promise<boolean> {
-    return await this.statefulSet!.fillSecret('key', { [KEY_NAME]: `${passphrases.join('\n')}\n` });
+  async keepPassphrases(passphrases: readonly string[]): Promise<void> {
+    await this.statefulSet!.fillSecret('key', { [KEY_NAME]: `${passphrases.join('\n')}\n` });
   }
 }
 

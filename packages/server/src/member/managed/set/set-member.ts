@@ -45,7 +45,6 @@ export class SetMember implements SetPortAnswers {
   private readonly tasks: Tasks;
   private isReady = false;
   private hasGivenOptions = false;
-  private hasWaitedForRemoval = false;
   /** As this member last read it while it led. */
   private size: number | undefined;
   /** What the platform was last given, and when. */
@@ -64,7 +63,9 @@ export class SetMember implements SetPortAnswers {
       this.isReady = true;
     });
     this.removed = this.member.removed.then(() => {
-      home.update({ removal: this.hasWaitedForRemoval ? 'left' : 'removed' });
+      // A member that was removed in its absence hears of that only from a refusal.
+      const isListed = this.members.some(({ id }) => id === this.member.host.service.memberId);
+      home.update({ removal: isListed || !this.isReady ? 'removed' : 'left' });
       return 'this member has been removed from the cluster. At its next start it joins as a new member, if its number is below the size of the set';
     });
   }
@@ -110,7 +111,6 @@ export class SetMember implements SetPortAnswers {
       if (wait === undefined) return;
       if (wait !== told) parts.log.info(STOP_WAITS[wait]);
       told = wait;
-      this.hasWaitedForRemoval ||= wait === 'removal';
     }
   }
 
@@ -130,7 +130,7 @@ export class SetMember implements SetPortAnswers {
   }
 
   private get members() {
-    return this.member.control.ports.cluster.machine.directory.list();
+    return this.member.control?.ports.cluster.machine.directory.list() ?? [];
   }
 
   /** Once for each start, so that members with different command lines do not undo each other's changes for ever. */
@@ -165,13 +165,13 @@ export class SetMember implements SetPortAnswers {
     if (isRecent && isDeepStrictEqual(facts, handedOver.facts)) return;
     if (this.members.filter(({ isLearner }) => !isLearner).length === 1 && this.size !== 1) return;
     const { host } = this.member;
-    if (rootPasswordFile !== undefined && (await followRootPassword(host, rootPasswordFile)))
-      log.info('gave root the password of --root-password-file');
+    if (set.keyFile === undefined) await set.keepPassphrases(home.passphrases);
     const parts = { host, home, capabilities: given.sources.capabilities };
     if (set.statefulSet !== undefined && (await fillAdminSecret(parts, set.statefulSet)))
       log.info(`put root’s credentials into the Secret ${set.statefulSet.name}-admin`);
-    if (set.keyFile === undefined) await set.keepPassphrases(home.passphrases);
-    else if ((await set.passphrases())[0] !== home.passphrases[0])
+    if (rootPasswordFile !== undefined && (await followRootPassword(host, rootPasswordFile)))
+      log.info('gave root the password of --root-password-file');
+    if (set.keyFile !== undefined && (await set.passphrases())[0] !== home.passphrases[0])
       throw new Error(
         `${set.keyFile} begins with another line than the cluster’s key, so no new machine can join. Copy ${home.files.clusterKey} into that file or its Secret`,
       );

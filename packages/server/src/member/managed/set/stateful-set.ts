@@ -8,6 +8,13 @@ import { refuse } from '../../../base/flags/config-problem.ts';
 
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
 const REQUEST_MS = 5_000;
+const RECREATE = 'Run `helm upgrade --reuse-values`, which creates the chart’s objects again';
+/** By the status of the answer. */
+const REMEDIES: Readonly<Record<number, string>> = {
+  401: 'Delete this pod, so that it gets a valid token',
+  403: RECREATE,
+  404: RECREATE,
+};
 
 export type SecretData = Readonly<Record<string, string>>;
 
@@ -65,6 +72,7 @@ export class StatefulSet {
   private async call<Answer>(path: string, patch?: object): Promise<Answer> {
     const method = patch === undefined ? 'GET' : 'PATCH';
     const signal = AbortSignal.timeout(REQUEST_MS);
+    let status = 0;
     try {
       const headers = {
         // The kubelet replaces the token before it expires.
@@ -77,14 +85,15 @@ export class StatefulSet {
       sent.on('error', () => {}).end(patch && JSON.stringify(patch));
       const [response] = (await once(sent, 'response')) as [IncomingMessage];
       const body = await textOf(response);
-      if (response.statusCode === 200) return JSON.parse(body);
+      status = response.statusCode!;
+      if (status === 200) return JSON.parse(body);
       const isStatus = response.headers['content-type'] === 'application/json';
-      throw new Error(isStatus ? JSON.parse(body).message : `status ${response.statusCode}`);
+      throw new Error(isStatus ? JSON.parse(body).message : `status ${status}`);
     } catch (error) {
       const reason = signal.aborted ? 'no answer' : (error as Error).message;
-      throw new Error(
-        `${method} ${path} failed at Kubernetes’ API server (${reason}). Check that the object exists, and that the pod’s Role and network policies allow the request`,
-      );
+      const remedy =
+        REMEDIES[status] ?? 'Check the API server, and that network policies let the pod reach it';
+      throw new Error(`${method} ${path} failed at Kubernetes’ API server (${reason}). ${remedy}`);
     }
   }
 }
