@@ -88,16 +88,15 @@ const STRICTEST = {
   files: ['program.ts'],
 };
 
+const PROGRAM_OUTPUT = 'hello hello again true\nyes\ntrue\n2\n';
+
 test('installed from the tarball, the package starts a cluster, compiles in strict TypeScript and runs the examples', async (context) => {
   const directory = application(context, tarball(context));
   writeFileSync(join(directory, 'program.ts'), PROGRAM);
   writeFileSync(join(directory, 'tsconfig.json'), JSON.stringify(STRICTEST));
   run(directory, bin('tsc'), '-p', directory);
   const endpoint = await cluster(context, directory);
-  assert.equal(
-    run(directory, process.execPath, 'program.ts', endpoint),
-    'hello hello again true\nyes\ntrue\n2\n',
-  );
+  assert.equal(run(directory, process.execPath, 'program.ts', endpoint), PROGRAM_OUTPUT);
   await tryExamples(context, directory, endpoint);
   const dashboard = `http://127.0.0.1:${Number(new URL(endpoint).port) + 5}/`;
   const [script] = /assets\/.*\.js/.exec(await (await fetch(dashboard)).text())!;
@@ -220,7 +219,7 @@ async function tryExamples(context: TestContext, directory: string, endpoint: st
   for (const member of [...members, ...counters]) await member.stop();
 }
 
-test('installed from a git URL, npm builds the package and its command runs', (context) => {
+test('installed from a git URL, npm builds the package, which starts a cluster and serves a program', async (context) => {
   const directory = application(context, `git+file://${repository(context)}`);
   const installed = readdirSync(join(directory, 'node_modules', 'synod')).sort();
   assert.deepEqual(installed, ['LICENSE', 'README.md', 'dist', 'package.json']);
@@ -228,4 +227,7 @@ test('installed from a git URL, npm builds the package and its command runs', (c
     run(directory, join(directory, 'node_modules', '.bin', 'synod'), 'version'),
     /^synod \d.*\ncommit [\da-f]{8}/s,
   );
+  writeFileSync(join(directory, 'program.ts'), PROGRAM);
+  const endpoint = await cluster(context, directory);
+  assert.equal(run(directory, process.execPath, 'program.ts', endpoint), PROGRAM_OUTPUT);
 });

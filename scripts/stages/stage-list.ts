@@ -2,6 +2,7 @@
 
 import { DRILLS } from '../../packages/lab/drill/drills/list.ts';
 import { ETCD_RELEASES } from '../../packages/lab/harness/etcd-releases.ts';
+import { TWO_POSTGRES } from '../../packages/lab/harness/postgres-releases.ts';
 import { allSuites, type Suite } from '../../packages/lab/interop/suite-list.ts';
 import { protocolOf, selectedFiles } from '../test-selection.ts';
 import type { Stage, Step } from './stage-run.ts';
@@ -12,6 +13,7 @@ const NEMESIS = 'npm run nemesis -- --seed 1';
 /** These two build dist/, so they must not run beside the tests of the package. */
 const SQLITE_DRILL = 'npm run drill:sqlite --';
 const CHART_DRILL = 'npm run drill -- --chart';
+const WITH_TWO_POSTGRES = `SYNOD_POSTGRES_BIN=${TWO_POSTGRES} `;
 const PROTOCOLS = ['raft', 'paxos'];
 const TARGETS = { raft: 'synod', paxos: 'synod-paxos' };
 /** These long files try crashes, hung disks, backups and recovery, where a fault loses data. */
@@ -116,8 +118,13 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
     },
     {
       name: 'drills',
-      installs: [INSTALL_TOOLS],
-      steps: steps(...Object.keys(DRILLS).map((name) => `npm run drill -- ${name}`)),
+      installs: [`${INSTALL_TOOLS} --two-postgres`],
+      steps: steps(
+        ...Object.keys(DRILLS).map(
+          (name) => `${name === 'postgres-upgrade' ? WITH_TWO_POSTGRES : ''}npm run drill -- ${name}`,
+        ),
+        `${WITH_TWO_POSTGRES}${INTEROP} interop/postgres/upgrade.test.ts`,
+      ),
     },
     {
       name: 'package',
