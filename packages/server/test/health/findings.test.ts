@@ -14,7 +14,8 @@ import { whyLeader } from '../../src/services/health/why-leader.ts';
 
 interface Sketch extends Partial<Pick<SurveyedMember, 'state' | 'isLearner' | 'isLeaving' | 'name'>> {
   readonly report?: Partial<MemberReport>;
-  /** Its replica of the group `q`. */
+  /** Its replicas of group 0 and of the group `q`. */
+  readonly zero?: Partial<ReplicaReport>;
   readonly q?: Partial<ReplicaReport> | 'closed';
 }
 
@@ -32,7 +33,7 @@ function surveyOf(
     ...changes,
   });
   const membership = { voters: listed(q.voters, voters), outgoingVoters: listed(q.outgoing, []) };
-  const members = sketches.map(({ report, q: ofQ, state = 'reporting', ...rest }, at) => ({
+  const members = sketches.map(({ report, zero, q: ofQ, state = 'reporting', ...rest }, at) => ({
     ...{ id: ids[at], name: ids[at], peerUrls: [`http://${ids[at]}`], clientUrls: [], state },
     ...{ isLearner: false, isLeaving: false, ...rest },
     report:
@@ -50,7 +51,7 @@ function surveyOf(
               lastCopiesAt: [],
               findings: [],
             },
-            replicas: { 0: replica({}), ...(ofQ !== 'closed' && { q: replica(membership, ofQ) }) },
+            replicas: { 0: replica({}, zero), ...(ofQ !== 'closed' && { q: replica(membership, ofQ) }) },
             ...report,
           },
   }));
@@ -175,6 +176,11 @@ const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]]
   [surveyOf([{}, {}, { isLeaving: true }]), '', /^degraded m3 was removed, and still hands over/],
   [surveyOf([{}, {}, { ...DOWN, isLeaving: true }]), ''],
   [surveyOf([{}, {}, { ...CLOSED, ...reaching('m1') }]), '', /^degraded m3 has not caught up with group q/],
+  [
+    surveyOf([{}, {}, { ...CLOSED, zero: { isCurrent: false } }]),
+    '',
+    /^degraded m3 has not caught up with groups 0 and q/,
+  ],
   [surveyOf([{}, {}, CLOSED]), '', /^degraded m3 does not host group q.*same `--listen/],
   [
     surveyOf([LEADERLESS, CLOSED, CLOSED]),

@@ -75,6 +75,22 @@ test(
 );
 
 test(
+  'a member to which no connection opens is unreachable, and its certificate is not blamed',
+  LIMIT,
+  async (t) => {
+    const { authority, cluster, clientOf } = await secureCluster(t, { size: 1 });
+    const [member] = cluster.members;
+    const peerURLs = ['unixs://missing:1'];
+    await clientOf(member!, authority.issue()).call(RPC.memberAdd, { peerURLs, isLearner: true });
+    await member!.lines.until((line) => line.startsWith('this peer cannot be reached: connect ENOENT'));
+    assert.equal(
+      member!.lines.count((line) => line.includes('TLS with this peer')),
+      0,
+    );
+  },
+);
+
+test(
   'T9 with authentication enabled, the common name identifies the user over gRPC, but not through the gateway',
   LIMIT,
   async (t) => {

@@ -36,6 +36,9 @@ import {
 import { RARE_PING_INTERVALS, STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
 import { LinkProgress, type PingEvents, Pings, signOfLife } from './pings.ts';
 
+/** The kind of a failure that only the log needs, because no peer has refused anything. */
+export const NO_ANSWER = 'noAnswer';
+
 export interface OutgoingLinkEvents extends PingEvents {
   connected(): void;
   /** An established connection broke. */
@@ -207,6 +210,10 @@ export class OutgoingLink {
 
   private reportTls(error: NodeJS.ErrnoException): void {
     if (error.code === 'ECONNREFUSED') return;
+    if (error.syscall === 'connect' || error.syscall === 'getaddrinfo') {
+      this.events.refused({ kind: NO_ANSWER, reason: `this peer cannot be reached: ${error.message}` });
+      return;
+    }
     const { kind, reason } =
       error instanceof CertificateFailure
         ? { kind: 'files', reason: error.message }

@@ -37,6 +37,7 @@ import { IncomingLink } from './incoming-link.ts';
 import { IncomingLinks, peerPorts } from './incoming-links.ts';
 import { encodeIntroduction } from './introduction.ts';
 import { LATE_AFTER_MS, RECENT_MS, TRANSPORT_TIMING, type TransportTiming } from './limits.ts';
+import { NO_ANSWER } from './outgoing-link.ts';
 import { PeerLinks } from './peer-links.ts';
 import { PeerStreams } from './peer-streams.ts';
 import type { PingEvents } from './pings.ts';
@@ -292,6 +293,7 @@ export class PeerTransport implements Transport {
 
   private refusedBy(peer: string, refusal: ConnectionRefusal): void {
     this.refusals.report(peer, refusal);
+    if (refusal.kind === NO_ANSWER) return;
     if (this.links.has(peer as MemberId))
       this.lastRefusals.set(peer, { reason: refusal.reason, atMs: performance.now() });
     this.options.onRefused?.(peer, refusal);

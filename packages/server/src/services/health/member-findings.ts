@@ -87,8 +87,10 @@ function* partInGroups(survey: Survey, member: SurveyedMember): Generator<Health
     if (!isOn(group, id) || isOutOfUse(survey, group) || report?.faults[group.name] !== undefined)
       return undefined;
     const isOpen = report === undefined ? group.hosts.includes(id) : group.name in report.replicas;
+    // A member that starts opens the other groups only when it has caught up in group 0.
+    const isStarting = isNew(member) || report?.replicas['0']?.isCurrent === false;
     if (!isOpen)
-      return group.placement || isNew(member) || report?.opening.includes(group.name) ? 'behind' : 'closed';
+      return group.placement || isStarting || report?.opening.includes(group.name) ? 'behind' : 'closed';
     // Then the group has a finding of its own.
     if (!group.isServed) return undefined;
     if (!idsOf(group.current).includes(id)) return 'behind';
