@@ -179,14 +179,18 @@ async function run(
         'ETCDCTL_CACERT names this file. Source a current credentials file, or unset the variable.\n',
       );
     if (error instanceof CallFailure && error.kind === 'unreachable' && client?.options.user === undefined)
-      remindOfAdminFile(terminal);
+      remindOfAdminFile(terminal, environment['SYNOD_CREDENTIALS']);
     return code;
   } finally {
     client?.close();
   }
 }
 
-function remindOfAdminFile(terminal: Terminal): void {
+function remindOfAdminFile(terminal: Terminal, stored: string | undefined): void {
+  if (stored && !existsSync(stored))
+    terminal.error(
+      `${stored} does not exist yet. If this machine waits to join, its log says why. Ask another member.\n`,
+    );
   const path = `${usualDirectory('data')}/admin.env`;
   if (existsSync(path)) terminal.error(`For the cluster on this machine, first run: . ${path}\n`);
 }

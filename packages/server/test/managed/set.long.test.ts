@@ -82,6 +82,8 @@ async function turns(set: TestSet): Promise<void> {
 async function otherLine(set: TestSet): Promise<void> {
   const first = set.machines[0]!;
   await set.stop(0, 1, 2);
+  await set.spawn(0, '--size=1').says(/the size is 1, which is no majority .* to 3 again/);
+  await set.stop(0);
   set.flags = ['--with=zookeeper', '--certificate-hosts=synod.example.com'];
   await set.start(0, 1, 2);
   await persistently(async () => {

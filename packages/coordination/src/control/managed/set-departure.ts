@@ -2,6 +2,7 @@
 import { majoritySize } from '@synod/consensus';
 import type { MemberFacts } from '../../state/values.ts';
 import type { MemberControl } from '../member-control.ts';
+import { type ControlPorts, ControlRefusal } from '../ports.ts';
 import { type Remedies, removeDead, removeMember } from './admission.ts';
 import { isTurn } from './restart-turn.ts';
 import type { RollingSettings } from './rolling-settings.ts';
@@ -89,4 +90,15 @@ export async function removeSurplus(control: MemberControl, shape: SetShape): Pr
     name: member.name,
     'member-id': member.id,
   });
+}
+
+/** A set that was made smaller while it was down may be unable to remove anybody. @throws ControlRefusal */
+export function requireMajority({ cluster, reaches }: ControlPorts, shape: SetShape): void {
+  const voters = cluster.machine.directory.list().filter(({ isLearner }) => !isLearner);
+  const possible = voters.filter((voter) => !isSurplus(shape, voter) || reaches(voter.id));
+  if (possible.length < majoritySize(voters.length))
+    throw new ControlRefusal(
+      'failedPrecondition',
+      `the size is ${shape.size}, which is no majority of the cluster's ${voters.length} voters. Set the size or the replicas to ${voters.length} again, and lower them when the cluster serves`,
+    );
 }

@@ -4,7 +4,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { MEMBER_CALLER } from '@synod/coordination';
 import { trySettings } from '@synod/coordination/control/managed/rolling-settings.ts';
-import { removeSurplus, SetStop, type StopWait } from '@synod/coordination/control/managed/set-departure.ts';
+import {
+  removeSurplus,
+  requireMajority,
+  SetStop,
+  type StopWait,
+} from '@synod/coordination/control/managed/set-departure.ts';
 import { greetOthers } from '@synod/coordination/control/managed/set-entry.ts';
 import { Tasks } from '@synod/coordination/control/task.ts';
 import { type ClusterSettings, setupModule } from '@synod/coordination/setup/setup-module.ts';
@@ -45,7 +50,7 @@ export class SetMember implements SetPortAnswers {
   private readonly tasks: Tasks;
   private isReady = false;
   private hasGivenOptions = false;
-  /** As this member last read it while it led. */
+  /** As this member last read it. Only the leader keeps it current. */
   private size: number | undefined;
   /** What the platform was last given, and when. */
   private handedOver: { readonly facts: unknown; readonly atMs: number } | undefined;
@@ -149,10 +154,13 @@ export class SetMember implements SetPortAnswers {
   }
 
   private async followSize(): Promise<void> {
-    if (!this.leads) return;
     const { set } = this.parts;
+    const { control, host } = this.member;
+    if (!this.leads && host?.service.hasLeader !== false) return;
     this.size = await set.size();
-    await removeSurplus(this.member.control, { size: this.size, numberOf: set.numberOf });
+    const shape = { size: this.size, numberOf: set.numberOf };
+    if (this.leads) await removeSurplus(control, shape);
+    else requireMajority(control.ports, shape);
   }
 
   /** A new cluster gives out no credentials until it has a second voter. So no client's write is on the founder's disk alone (MS1). */
@@ -221,7 +229,7 @@ export class SetMember implements SetPortAnswers {
     if (existsSync(removed))
       yield warning(
         `It keeps the data of a member that was removed without a hand-over, in ${removed}.`,
-        'Delete that directory if the cluster lacks nothing.',
+        'No member uses that directory. Delete it, unless you want to search it for writes that `synod recover` or a forced removal has lost.',
       );
   }
 }
