@@ -30,12 +30,13 @@
 {{- fail "monitoring.rules needs monitoring.podMonitor, because the rules read the metrics of its job." }}
 {{- end }}
 
-{{- /* Only `helm install` and `helm upgrade` see the running StatefulSet. */}}
+{{- /* Only `helm install` and `helm upgrade` see the running release. */}}
+{{- $protocol := dig "data" "protocol" "" (lookup "v1" "Secret" .Release.Namespace (print $name "-admin")) | b64dec }}
+{{- if and $protocol (ne $protocol .Values.protocol) (not .Values.restore.target) }}
+{{- fail (printf "protocol must be %s, which the cluster runs. Only a restore changes it." $protocol) }}
+{{- end }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- $was := .metadata.annotations | default dict }}
-{{- if ne (get $was "synod/protocol" | default $.Values.protocol) $.Values.protocol }}
-{{- fail (printf "protocol cannot change from %s while the cluster runs. Restore a backup into a new release instead." (get $was "synod/protocol")) }}
-{{- end }}
 {{- $storage := print $.Values.storage.size " " $.Values.storage.className | trim }}
 {{- if ne (get $was "synod/storage" | default $storage) $storage }}
 {{- fail (printf "storage was %q, and Kubernetes cannot change it in a StatefulSet. Run `kubectl delete statefulset %s --cascade=orphan`, which keeps the pods, and upgrade again. See \"Grow the volumes\" in docs/operate/kubernetes.md." (get $was "synod/storage") $name) }}

@@ -17,7 +17,6 @@ kind: StatefulSet
 metadata:
   {{- include "synod.metadata" (list . "") | nindent 2 }}
   annotations:
-    synod/protocol: {{ .Values.protocol }}
     synod/storage: {{ print .Values.storage.size " " .Values.storage.className | trim }}
 spec:
   serviceName: {{ $name }}-peers

@@ -93,6 +93,7 @@ for (const wrong of WRONG_VALUES)
 
 test('an upgrade that changes the protocol or the storage is refused by name', async () => {
   await plane.helm(`install running ${CHART}`);
+  await plane.kubectl('patch secret running-synod-admin --patch={"stringData":{"protocol":"raft"}}');
   for (const wrong of ['protocol=paxos', 'storage=1Ti'])
     await assert.rejects(
       plane.helm(`upgrade running ${CHART} --set=${wrong.replace('storage', 'storage.size')}`),

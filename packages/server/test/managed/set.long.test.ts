@@ -84,7 +84,7 @@ async function otherLine(set: TestSet): Promise<void> {
   await set.stop(0, 1, 2);
   await set.spawn(0, '--size=1').says(/the size is 1, which is no majority .* to 3 again/);
   await set.stop(0);
-  set.flags = ['--with=zookeeper', '--certificate-hosts=synod.example.com'];
+  set.flags = ['--with=zookeeper', '--certificate-hosts=synod.example.com', '--consensus=raft'];
   await set.start(0, 1, 2);
   await persistently(async () => {
     const settings = await first.synod('config list');
@@ -92,7 +92,7 @@ async function otherLine(set: TestSet): Promise<void> {
     assert.match(settings, /synod\.example\.com/);
     assert.doesNotMatch(settings, /max-txn-ops/);
   });
-  await set.members();
+  assert.match(await first.synod('health --wait'), /another protocol than paxos/);
 }
 
 async function resize(set: TestSet): Promise<void> {

@@ -39,7 +39,7 @@ export const SET_OFFSET = 10;
 export function managedConfig(
   home: MemberHome,
   settings: ClusterSettings,
-  { flags: own, sources, embed }: ManagedStart,
+  { flags: own, sources, embed, isOfSet }: ManagedStart,
   warn: (message: string) => void = () => {},
 ): MemberConfig {
   const { capabilities } = sources;
@@ -52,7 +52,7 @@ export function managedConfig(
     );
   if (isWitness && observes !== undefined)
     refuse('a witness votes, and an observer does not. Leave --witness out, or join with a voter’s token.');
-  if ((own.get('consensus')?.text ?? consensus) !== consensus)
+  if (!isOfSet && (own.get('consensus')?.text ?? consensus) !== consensus)
     refuse(`the cluster runs ${consensus}. Leave --consensus out.`);
   const secrets = new Map([[home.files.clusterKey, home.passphrases.join('\n')]]);
   const flags = new Map<FlagName, GivenValue>();
@@ -78,6 +78,8 @@ export function managedConfig(
   for (const [name, given] of own) {
     // An observer enrols with its addresses at every start.
     if (observes && name === 'update-peer-urls') continue;
+    // A set keeps its command line from the founding on, and only warns of another protocol.
+    if (name === 'consensus') continue;
     if (RESERVED_FLAGS.test(name))
       refuse(
         `${given.origin} conflicts with a managed cluster, which takes care of that itself. Leave it out.`,

@@ -206,7 +206,13 @@ export class SetMember implements SetPortAnswers {
 
   /** All are warnings, because the cluster serves without its platform. */
   private *findings(): Generator<HealthFinding> {
-    const { set, home } = this.parts;
+    const { set, home, given } = this.parts;
+    const { consensus } = home.record;
+    if ((given.flags.get('consensus')?.text ?? consensus) !== consensus)
+      yield warning(
+        `It was told another protocol than ${consensus}, which the cluster runs.`,
+        `Set --consensus, or the chart’s protocol, to ${consensus}. Only a restore changes the protocol.`,
+      );
     for (const [task, reason] of this.tasks.troubles)
       yield warning(`It cannot ${task}: ${reason.replace(/\.$/, '')}.`, 'It tries again by itself.');
     const numbers = this.members.map(set.numberOf);

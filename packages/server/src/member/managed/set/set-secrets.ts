@@ -28,6 +28,8 @@ export async function fillAdminSecret(
   return await statefulSet.fillSecret('admin', {
     ...(parseEnv(await textAs('plain')) as Record<string, string>),
     [CA_NAME]: setup.clients.trusted.join(''),
+    // The chart compares its value with this.
+    protocol: parts.home.record.consensus,
     'admin.env': await textAs('shell'),
   });
 }
