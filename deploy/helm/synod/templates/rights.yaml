@@ -13,13 +13,18 @@ metadata:
   {{- include "synod.metadata" (list . "") | nindent 2 }}
 rules:
   - apiGroups: [apps]
-    resources: [statefulsets/scale]
+    resources: [statefulsets]
     resourceNames: [{{ $name }}]
     verbs: [get]
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [{{ $name }}-admin{{ if not .Values.existingSecret }}, {{ $name }}-key{{ end }}]
     verbs: [get, patch]
+  # While no pod is ready, Kubernetes updates only one. That pod then deletes the outdated ones.
+  - apiGroups: [""]
+    resources: [pods]
+    resourceNames: [{{ range until 7 }}{{ if . }}, {{ end }}{{ $name }}-{{ . }}{{ end }}]
+    verbs: [get, delete]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -40,7 +40,10 @@ export async function drillChart(plan: ReleasePlan): Promise<void> {
 }
 
 async function install(release: Release): Promise<void> {
-  await release.helm('install', { replicas: 3 });
+  // No pod can start, so Kubernetes gives the correction to only one.
+  await release.helm('install', { replicas: 3, existingSecret: 'mistyped' });
+  await until('the pods exist', () => release.pods.length === 3);
+  await release.helm('upgrade', { existingSecret: '' });
   await release.settle(3);
   await release.startLoad();
 }

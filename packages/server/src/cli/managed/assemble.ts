@@ -1,8 +1,11 @@
 /** `synod assemble`: runs one machine of a set. Without data it waits until it can found or join the cluster. */
 
 import { hostname } from 'node:os';
+import { Tasks } from '@synod/coordination/control/task.ts';
 import { ConfigFailure, refuse } from '../../base/flags/config-problem.ts';
 import type { Log } from '../../base/log/log.ts';
+import { NODE_RUNTIME } from '../../base/runtime/runtime.ts';
+import { SET_UPDATE_MS } from '../../member/managed/limits.ts';
 import { managedConfig, peerUrlOf } from '../../member/managed/managed-config.ts';
 import type { MemberHome } from '../../member/managed/member-home.ts';
 import { MemberSet } from '../../member/managed/set/member-set.ts';
@@ -67,6 +70,7 @@ async function start(
   const empty = new EmptyMachine(line, set, log);
   let answers: SetPortAnswers = empty;
   await openSetPort(placeOf(line), () => answers, log);
+  keepUpdatesGoing(set, () => answers, log);
   const home = existing ?? (await empty.enter(tuning.stopping!));
   if (existing?.record.isFounding) correctSettings(home, line);
   await deleteIfHandedOver(home);
@@ -81,6 +85,17 @@ async function start(
   answers = member;
   await member.start();
   return member;
+}
+
+function keepUpdatesGoing(set: MemberSet, answers: () => SetPortAnswers, log: Log): void {
+  let wasReady = true;
+  new Tasks(NODE_RUNTIME, log).repeat('look for outdated pods', SET_UPDATE_MS, async () => {
+    const isReady = (await answers().unreadiness()) === undefined;
+    const isStuck = !isReady && !wasReady;
+    wasReady = isReady;
+    const deleted = isStuck ? await set.statefulSet?.unblockUpdate(set.nameOf(set.number)) : undefined;
+    if (deleted?.length) log.warn(`deleted the outdated pods ${deleted.join(', ')}, because no pod is ready`);
+  });
 }
 
 /** As when the volumes have moved to another namespace. Each member then corrects its own entry in the list of members. */

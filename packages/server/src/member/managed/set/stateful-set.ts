@@ -18,6 +18,23 @@ const REMEDIES: Readonly<Record<number, string>> = {
 
 export type SecretData = Readonly<Record<string, string>>;
 
+interface Described {
+  readonly metadata: {
+    readonly name: string;
+    readonly uid: string;
+    readonly labels?: Readonly<Record<string, string>>;
+    readonly deletionTimestamp?: string;
+  };
+}
+
+interface StatefulSetObject {
+  readonly spec: { readonly replicas: number };
+  /** The API server leaves out a zero. */
+  readonly status: Partial<Record<'replicas' | 'readyReplicas' | 'updatedReplicas', number>> & {
+    readonly updateRevision?: string;
+  };
+}
+
 /** All methods reject with an Error whose message names the request. */
 export class StatefulSet {
   readonly name: string;
@@ -40,13 +57,32 @@ export class StatefulSet {
   }
 
   async replicas(): Promise<number> {
-    const path = `/apis/apps/v1/namespaces/${this.namespace}/statefulsets/${this.name}/scale`;
-    // The API server leaves out a zero.
-    return (await this.call<{ spec: { replicas?: number } }>(path)).spec.replicas ?? 0;
+    return (await this.call<StatefulSetObject>(this.ownPath)).spec.replicas;
+  }
+
+  /**
+   * Kubernetes updates the next pod only when the last one is ready, and no pod is ready without the others. So a correction, as of a
+   * wrong image, would reach only one pod. If this pod has the newest template and none is ready, it deletes the outdated ones.
+   * Resolves to their names.
+   */
+  async unblockUpdate(ownName: string): Promise<string[]> {
+    const { spec, status } = await this.call<StatefulSetObject>(this.ownPath);
+    if (status.readyReplicas || status.updatedReplicas === status.replicas) return [];
+    const pathOf = (name: string): string => `/api/v1/namespaces/${this.namespace}/pods/${name}`;
+    const names = Array.from({ length: spec.replicas }, (_, number) => `${this.name}-${number}`);
+    const pods = await Promise.all(names.map((name) => this.call<Described>(pathOf(name)).catch(() => [])));
+    const found = pods.flat().map(({ metadata }) => metadata);
+    const outdated = found.filter(
+      ({ labels }) => labels?.['controller-revision-hash'] !== status.updateRevision,
+    );
+    if (outdated.some(({ name }) => name === ownName)) return [];
+    const running = outdated.filter(({ deletionTimestamp }) => deletionTimestamp === undefined);
+    for (const { name, uid } of running) await this.call(pathOf(name), 'DELETE', { preconditions: { uid } });
+    return running.map(({ name }) => name);
   }
 
   async zoneOf(node: string): Promise<string | undefined> {
-    const { metadata } = await this.call<{ metadata: { labels?: SecretData } }>(`/api/v1/nodes/${node}`);
+    const { metadata } = await this.call<Described>(`/api/v1/nodes/${node}`);
     return metadata.labels?.['topology.kubernetes.io/zone'];
   }
 
@@ -61,32 +97,37 @@ export class StatefulSet {
   async fillSecret(suffix: 'key' | 'admin', wanted: SecretData): Promise<boolean> {
     const present = await this.secret(suffix);
     if (Object.entries(wanted).every(([key, text]) => present[key] === text)) return false;
-    await this.call(this.secretPath(suffix), { stringData: wanted });
+    await this.call(this.secretPath(suffix), 'PATCH', { stringData: wanted });
     return true;
+  }
+
+  private get ownPath(): string {
+    return `/apis/apps/v1/namespaces/${this.namespace}/statefulsets/${this.name}`;
   }
 
   private secretPath(suffix: string): string {
     return `/api/v1/namespaces/${this.namespace}/secrets/${this.name}-${suffix}`;
   }
 
-  private async call<Answer>(path: string, patch?: object): Promise<Answer> {
-    const method = patch === undefined ? 'GET' : 'PATCH';
+  private async call<Answer>(path: string, method = 'GET', content?: object): Promise<Answer> {
+    const json = content === undefined ? '' : JSON.stringify(content);
     const signal = AbortSignal.timeout(REQUEST_MS);
     let status = 0;
     try {
       const headers = {
         // The kubelet replaces the token before it expires.
         authorization: `Bearer ${readFileSync(`${ACCOUNT}/token`, 'utf8').trim()}`,
-        'content-type': 'application/merge-patch+json',
+        'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
+        'content-length': Buffer.byteLength(json),
       };
       const ca = readFileSync(`${ACCOUNT}/ca.crt`);
       const sent = request({ ...this.server, method, path, headers, ca, signal, agent: false });
       // The response reports a later error too.
-      sent.on('error', () => {}).end(patch && JSON.stringify(patch));
+      sent.on('error', () => {}).end(json);
       const [response] = (await once(sent, 'response')) as [IncomingMessage];
       const body = await textOf(response);
       status = response.statusCode!;
-      if (status === 200) return JSON.parse(body);
+      if (status < 300) return JSON.parse(body);
       const isStatus = response.headers['content-type'] === 'application/json';
       throw new Error(isStatus ? JSON.parse(body).message : `status ${status}`);
     } catch (error) {
