@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type EntryPorts, type Greeting, SetEntry } from '../../src/control/managed/set-entry.ts';
 
-const STATES = ['new', 'used', 'serving', 'silent', 'foreign'] as const;
+const STATES = ['new', 'removed', 'used', 'serving', 'silent', 'foreign'] as const;
 
 function machine(others: readonly Greeting['state'][], changes: Partial<EntryPorts<Greeting>> = {}) {
   const deeds: string[] = [];
   const entry = new SetEntry({
-    ...{ number: 0, isUsed: false, restores: false },
+    ...{ number: 0, wasRemoved: false, restores: false },
     size: async () => others.length + 1,
     hasHadCluster: async () => false,
     greet: async (number) => ({ number, state: others[Math.max(0, number - 1)]! }),
@@ -33,7 +33,7 @@ test('MS1: empty machines are not enough if there is a trace of a cluster', asyn
   for (const [changes, expected] of [
     [{ number: 1 }, 'founder'],
     [{ number: 3 }, 'surplus'],
-    [{ isUsed: true }, 'others'],
+    [{ wasRemoved: true }, 'others'],
     [{ hasHadCluster }, 'dataLost'],
     [{ hasHadCluster, restores: true }, 'found'],
   ] as const)

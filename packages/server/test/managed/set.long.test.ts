@@ -123,7 +123,7 @@ async function resize(set: TestSet): Promise<void> {
   set.spawn(3, '--size=3');
   await set.untilReady(3);
   await restartAs(3, [0, 1, 2]);
-  await persistently(async () => assert.match(await last.synod('health'), /s-3 is beyond the size/));
+  await persistently(async () => assert.match(await last.synod('health'), /too small for s-3/));
   await set.stop(3);
   assert.match(last.process.said, /has been removed/);
   await restartAs(4, [0, 1, 2]);

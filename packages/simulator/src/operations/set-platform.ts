@@ -111,7 +111,7 @@ export class SetPlatform {
       return cluster.mutant?.greeting?.(greeting) ?? greeting;
     };
     const entry = new SetEntry({
-      ...{ number: 0, isUsed: false, restores: false, greet, join },
+      ...{ number: 0, wasRemoved: false, restores: false, greet, join },
       size: async () => machines.length,
       hasHadCluster: async () => false,
       found: async () => require(machines.length === 1, 'MS1', () => `${lost.name} founds a second cluster`),

@@ -4,10 +4,11 @@ import { assert } from '@synod/consensus';
 /**
  * What a machine says about itself.
  * - `new`: it has never had data, and is not getting any.
- * - `used`: it has data or has had some, and lets nobody in now.
+ * - `removed`: it has only the data of a removed member.
+ * - `used`: it has data or is getting some, and lets nobody in now.
  * - `serving`: it lets machines in.
  */
-export type MachineState = 'new' | 'used' | 'serving';
+export type MachineState = 'new' | 'removed' | 'used' | 'serving';
 
 /** `silent`: no answer. `foreign`: the answer lacks the proof of this set's key. */
 export interface Greeting {
@@ -19,7 +20,7 @@ export interface EntryPorts<Heard extends Greeting> {
   /** Of this machine, from 0. */
   readonly number: number;
   /** It has set aside the data of a removed member. */
-  readonly isUsed: boolean;
+  readonly wasRemoved: boolean;
   /** Founding begins with the data of a backup. */
   readonly restores: boolean;
   size(): Promise<number>;
@@ -50,7 +51,8 @@ export class SetEntry<Heard extends Greeting> {
 
   /** The answer to the other machines. A cluster may have admitted this machine before its directory shows that. */
   get state(): MachineState {
-    return this.ports.isUsed || this.isEntering ? 'used' : 'new';
+    if (this.isEntering) return 'used';
+    return this.ports.wasRemoved ? 'removed' : 'new';
   }
 
   /** Resolves to undefined when this machine is a member. Otherwise call it again, also after a rejection. */

@@ -29,6 +29,7 @@ import { placeOf } from './member-place.ts';
 const STATE_WORDS: Readonly<Record<Greeting['state'], string>> = {
   new: 'is empty',
   serving: 'serves',
+  removed: 'has only the data of a removed member',
   used: 'has data, and does not serve',
   silent: 'does not answer',
   foreign: 'has another cluster.key',
@@ -51,7 +52,7 @@ export class EmptyMachine implements SetPortAnswers {
     const restores = 'restore' in line.options;
     this.entry = new SetEntry<HeardGreeting>({
       number: set.number,
-      isUsed: existsSync(removedDirectory(line.directory)),
+      wasRemoved: existsSync(removedDirectory(line.directory)),
       restores,
       size: () => set.size(),
       hasHadCluster: async () => CA_NAME in ((await set.statefulSet?.secret('admin')) ?? {}),

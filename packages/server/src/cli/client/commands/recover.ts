@@ -137,7 +137,9 @@ function describe(context: Context, { survivors, lost, groups }: RecoveryPlan): 
     '- stored data whose only copies are on the members that are not reached',
     ...(lost.length === 0
       ? []
-      : [`These members will be removed for good: ${names(lost)}. Make sure that they do not run.`]),
+      : [
+          `These members will be removed for good: ${names(lost)}. Make sure that they do not run with their old data.`,
+        ]),
   ];
 }
 

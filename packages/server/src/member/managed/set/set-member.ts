@@ -1,5 +1,5 @@
 /** Runs a managed member in a set. It follows the size and the command line, and stops only when the others can do without it. */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { MEMBER_CALLER } from '@synod/coordination';
@@ -12,10 +12,9 @@ import {
 } from '@synod/coordination/control/managed/set-departure.ts';
 import { greetOthers } from '@synod/coordination/control/managed/set-entry.ts';
 import { Tasks } from '@synod/coordination/control/task.ts';
-import { type ClusterSettings, setupModule } from '@synod/coordination/setup/setup-module.ts';
-import { listText } from '@synod/dashboard/text/quantities.ts';
+import { setupModule } from '@synod/coordination/setup/setup-module.ts';
 import { NODE_RUNTIME } from '../../../base/runtime/runtime.ts';
-import { type HealthFinding, warning } from '../../../host/health.ts';
+import type { HealthFinding } from '../../../host/health.ts';
 import { unreadiness } from '../../../host/readiness.ts';
 import { parseJoinToken, pinOf } from '../../../services/joining/join-token.ts';
 import { callWithToken } from '../../../services/joining/token-call.ts';
@@ -23,16 +22,12 @@ import { commitSetup } from '../cluster-calls.ts';
 import { JOIN_CALLS } from '../declared-calls.ts';
 import { SET_LOOK_MS, SET_SECRETS_MS, UPKEEP_MS } from '../limits.ts';
 import { ManagedMember, type ManagedMemberParts } from '../managed-member.ts';
-import type { MemberSet } from './member-set.ts';
-import { removedDirectory } from './set-directory.ts';
+import { leadersFindings, ownFindings, type SetParts } from './set-findings.ts';
 import { greet, type OwnGreeting, type SetPortAnswers, tokenOfKey } from './set-port.ts';
 import { fillAdminSecret, followRootPassword } from './set-secrets.ts';
 
-export interface SetMemberParts extends ManagedMemberParts {
-  readonly set: MemberSet;
+export interface SetMemberParts extends ManagedMemberParts, SetParts {
   readonly rootPasswordFile: string | undefined;
-  /** These settings, and over them the capabilities and live settings of the command line. */
-  readonly withOptions: (settings: ClusterSettings) => ClusterSettings;
 }
 
 const STOP_WAITS: Readonly<Record<StopWait, string>> = {
@@ -61,7 +56,7 @@ export class SetMember implements SetPortAnswers {
     this.tasks = new Tasks(NODE_RUNTIME, log);
     this.member = new ManagedMember({
       ...parts,
-      tuning: { ...tuning, onHost: ({ checks }) => void checks.ofMember.push(() => [...this.findings()]) },
+      tuning: { ...tuning, onHost: ({ checks }) => void checks.ofMember.push(() => this.findings()) },
     });
     this.failed = this.member.failed;
     this.ready = this.member.ready.then(() => {
@@ -204,38 +199,11 @@ export class SetMember implements SetPortAnswers {
     log.info('took the secrets of a rotation that it had missed');
   }
 
-  /** All are warnings, because the cluster serves without its platform. */
-  private *findings(): Generator<HealthFinding> {
-    const { set, home, given } = this.parts;
-    const { consensus } = home.record;
-    if ((given.flags.get('consensus')?.text ?? consensus) !== consensus)
-      yield warning(
-        `It was told another protocol than ${consensus}, which the cluster runs.`,
-        `Set --consensus, or the chart’s protocol, to ${consensus}. Only a restore changes the protocol.`,
-      );
-    for (const [task, reason] of this.tasks.troubles)
-      yield warning(`It cannot ${task}: ${reason.replace(/\.$/, '')}.`, 'It tries again by itself.');
-    const numbers = this.members.map(set.numberOf);
-    const size = (this.leads && this.size) || 0;
-    const absent = Array.from({ length: size }, (_, number) => number)
-      .filter((number) => !numbers.includes(number))
-      .map((number) => set.nameOf(number));
-    if (absent.length > 0)
-      yield warning(
-        `Its set lacks ${listText(absent)}.`,
-        'Start each missing machine. If it runs, its log says what it waits for.',
-      );
-    for (const number of numbers)
-      if (size > 0 && (number ?? 0) >= size)
-        yield warning(
-          `${set.nameOf(number!)} is beyond the size of its set.`,
-          'Stop that machine, unless it is stopping already. It then leaves the cluster.',
-        );
-    const removed = removedDirectory(home.directory);
-    if (existsSync(removed))
-      yield warning(
-        `It keeps the data of a member that was removed without a hand-over, in ${removed}.`,
-        'No member uses that directory. Delete it, unless you want to search it for writes that `synod recover` or a forced removal has lost.',
-      );
+  private findings(): HealthFinding[] {
+    const { parts, tasks, members, size } = this;
+    return [
+      ...ownFindings(parts, tasks.troubles),
+      ...(this.leads ? leadersFindings(parts, members, size ?? 0) : []),
+    ];
   }
 }
