@@ -129,6 +129,12 @@ async function resize(set: TestSet): Promise<void> {
   await restartAs(4, [0, 1, 2]);
   await set.start(3);
   assert.equal(existsSync(`${last.directory}.removed`), false);
+
+  // The deletion was interrupted.
+  await last.kill();
+  mkdirSync(`${last.directory}.removed`);
+  copyFileSync(join(last.directory, 'setup.json'), `${last.directory}.removed/setup.json`);
+  await set.start(3);
   await set.members();
 }
 

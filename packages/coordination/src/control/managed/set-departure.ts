@@ -8,7 +8,7 @@ import { isTurn } from './restart-turn.ts';
 import type { RollingSettings } from './rolling-settings.ts';
 import { type StandingMember, standingsOf } from './standings.ts';
 
-/** So long a stop must look like that of the whole cluster. A single late answer must not count as an outage. */
+/** A member stops without a turn when `allStop` has held for this long. One late answer must not count as an outage. */
 export const ALL_STOP_MS = 8_000;
 
 const REMEDIES: Remedies = {

@@ -73,7 +73,9 @@ async function start(
   keepUpdatesGoing(set, () => answers, log);
   const home = existing ?? (await empty.enter(tuning.stopping!));
   if (existing?.record.isFounding) correctSettings(home, line);
-  await deleteIfHandedOver(home);
+  await deleteIfHandedOver(home).catch(({ message }: Error) =>
+    log.warn(`keeps the data of a removed member: ${message}`),
+  );
   await followAddresses(home, line, set, log);
   await followZone(home, line, set, log);
   await prepareMachine('assemble', home, line, log.warn);

@@ -72,13 +72,13 @@ export class StatefulSet {
     const names = Array.from({ length: spec.replicas }, (_, number) => `${this.name}-${number}`);
     const pods = await Promise.all(names.map((name) => this.call<Described>(pathOf(name)).catch(() => [])));
     const found = pods.flat().map(({ metadata }) => metadata);
-    const outdated = found.filter(
-      ({ labels }) => labels?.['controller-revision-hash'] !== status.updateRevision,
+    const current = found.filter(
+      ({ labels }) => labels?.['controller-revision-hash'] === status.updateRevision,
     );
-    if (outdated.some(({ name }) => name === ownName)) return [];
-    const running = outdated.filter(({ deletionTimestamp }) => deletionTimestamp === undefined);
-    for (const { name, uid } of running) await this.call(pathOf(name), 'DELETE', { preconditions: { uid } });
-    return running.map(({ name }) => name);
+    if (!current.some(({ name }) => name === ownName)) return [];
+    const outdated = found.filter((pod) => !current.includes(pod) && pod.deletionTimestamp === undefined);
+    for (const { name, uid } of outdated) await this.call(pathOf(name), 'DELETE', { preconditions: { uid } });
+    return outdated.map(({ name }) => name);
   }
 
   async zoneOf(node: string): Promise<string | undefined> {
