@@ -61,7 +61,7 @@ Flags of \`synod start\` work too. See docs/operate/cluster.md.
 ${EXIT_CODES}`;
 
 const ASSEMBLE_HELP_END = `
-All members run the same command. They found the cluster, join it, and replace a lost disk by themselves.
+All members run the same command. They found the cluster, and replace a lost disk by themselves.
 Flags of \`synod start\` work too. See docs/operate/member-sets.md.
 
 ${EXIT_CODES}`;
