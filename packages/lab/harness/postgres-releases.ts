@@ -1,14 +1,16 @@
 /** Two major versions of PostgreSQL, for the tests of `synod postgres upgrade`. */
-import { delimiter } from 'node:path';
-import { installFromConda } from './install.ts';
+import { existsSync } from 'node:fs';
+import { installDebianPackages, installFromConda } from './install.ts';
 
-const MAJORS = [15, 18];
+/** conda-forge's build of this version lacks ICU. */
+const OLD = '/usr/lib/postgresql/15/bin';
 /** Not in the clone, which PostgreSQL's user may be unable to reach. */
-const programsOf = (major: number): string => `/var/cache/synod/conda-postgres-${major}/bin`;
+const NEW = '/var/cache/synod/conda-postgres-18/bin';
 
 /** For `SYNOD_POSTGRES_BIN`. */
-export const TWO_POSTGRES = MAJORS.map(programsOf).join(delimiter);
+export const TWO_POSTGRES = `${OLD}:${NEW}`;
 
 export function installTwoPostgres(): void {
-  for (const major of MAJORS) installFromConda(`${programsOf(major)}/postgres`, [`postgresql=${major}`]);
+  installDebianPackages([[existsSync(`${OLD}/postgres`), 'postgresql-15']]);
+  installFromConda(`${NEW}/postgres`, ['postgresql=18']);
 }
