@@ -1,7 +1,5 @@
 /** Calls a cluster with a token. The secret goes only to a server whose certificate comes from the pinned authority (MC1). */
 
-import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
@@ -9,6 +7,7 @@ import { parseEndpoint } from '@synod/client/endpoint.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { type ActionInput, type ActionOutput, callOwn, type OwnService } from '@synod/client/own-calls.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
+import { shortAnswerTo } from '@synod/network/http1/short-answer.ts';
 import { certificateBlocks } from '@synod/network/tls/pem-file.ts';
 import { AUTHORITY_PATH, JoinRefusal, type JoinToken, newTokenAdvice, pinOf } from './join-token.ts';
 
@@ -103,14 +102,7 @@ async function pinnedAuthority({ endpoints, pin, role }: JoinToken): Promise<str
 /** Nothing verifies this connection. It carries no secret, and only a certificate that matches the pin is taken from it. */
 async function authorityAt(url: string, pin: string, signal: AbortSignal): Promise<string> {
   const request = get(url + AUTHORITY_PATH, { rejectUnauthorized: false, agent: false, signal });
-  // The response reports a later error too.
-  request.on('error', () => {});
-  const [response] = (await once(request, 'response')) as [IncomingMessage];
-  let text = '';
-  for await (const chunk of response) {
-    text += chunk;
-    if (text.length > AUTHORITIES_LENGTH_MAX) break;
-  }
+  const { text } = await shortAnswerTo(request, AUTHORITIES_LENGTH_MAX);
   const pinned = certificateBlocks(text).find((block) => pinOf(block) === pin);
   if (pinned === undefined) throw new OtherAuthority();
   return `${pinned}\n`;

@@ -3,9 +3,9 @@
  * secret. It is signed with the first line of `cluster.key`, so that it can stand in for a join token (MS2).
  */
 import { createHmac, randomBytes } from 'node:crypto';
-import { once } from 'node:events';
-import { get, type IncomingMessage } from 'node:http';
+import { get } from 'node:http';
 import type { Greeting, MachineState } from '@synod/coordination/control/managed/set-entry.ts';
+import { shortAnswerTo } from '@synod/network/http1/short-answer.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import type { Log } from '../../../base/log/log.ts';
 import { HttpRoutes } from '../../../host/http/http-routes.ts';
@@ -81,9 +81,10 @@ export async function greet(
 ): Promise<Omit<HeardGreeting, 'number'>> {
   const nonce = randomBytes(16).toString('hex');
   const url = `http://${hostAndPort(address, basePort + SET_OFFSET)}${GREETING_PATH}?${nonce}`;
-  const lines = await linesAt(url).catch(() => undefined);
-  if (lines === undefined) return { state: 'silent' };
-  const [signature = '', text = ''] = lines;
+  const request = get(url, { agent: false, signal: AbortSignal.timeout(GREETING_MS) });
+  const answer = await shortAnswerTo(request, GREETING_LENGTH_MAX).catch(() => undefined);
+  if (answer?.status !== 200) return { state: 'silent' };
+  const [signature = '', text = ''] = answer.text.split('\n');
   return isSameSecret(signature, signatureOf(passphrase, [nonce, address, text]))
     ? JSON.parse(text)
     : { state: 'foreign' };
@@ -109,17 +110,4 @@ function signatureOf(passphrase: string, parts: readonly string[]): string {
   return createHmac('sha256', passphrase)
     .update(`synod greeting ${JSON.stringify(parts)}`)
     .digest('hex');
-}
-
-async function linesAt(url: string): Promise<string[] | undefined> {
-  const request = get(url, { agent: false, signal: AbortSignal.timeout(GREETING_MS) });
-  // The response reports a later error too.
-  request.on('error', () => {});
-  const [response] = (await once(request, 'response')) as [IncomingMessage];
-  let text = '';
-  for await (const chunk of response) {
-    text += chunk;
-    if (text.length > GREETING_LENGTH_MAX) break;
-  }
-  return response.statusCode === 200 ? text.split('\n') : undefined;
 }
