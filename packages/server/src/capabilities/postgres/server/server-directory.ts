@@ -26,7 +26,6 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { replaceFile, syncPath } from '@synod/network/files/durable-files.ts';
 import { SOCKET_PATH_BYTES_MAX } from '@synod/network/sockets/socket-address.ts';
-import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
 import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { DEFAULT_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
@@ -34,6 +33,7 @@ import { inTime } from '../waiting/changes.ts';
 import { type DatabaseNeeds, misfitOf } from './builds.ts';
 import { pageCacheOf } from './linux-facts.ts';
 import { findPrograms, type PostgresPrograms, type ProgramChoice } from './programs.ts';
+import { spawnWatched } from './watchdog.ts';
 
 export const SOCKET = '.s.PGSQL.5432';
 /** While this file exists, `data` holds nothing that the log lacks. It names the database. */
@@ -200,10 +200,11 @@ export class ServerDirectory {
     this.writeFile('pg_ident.conf', '');
   }
 
-  /** The program gets none of the member's environment, and no signal from its terminal. */
+  /** The program gets none of the member's environment, and ends with the member. */
   spawn(program: string, args: readonly string[], variables: NodeJS.ProcessEnv = {}): ChildProcess {
     const { directory, account } = this.programs;
-    return spawnWithoutFiles(join(directory, program), args, {
+    // SIGQUIT makes a server end its other processes too.
+    return spawnWatched([join(directory, program), ...args], program === 'postgres' ? 'QUIT' : 'KILL', {
       cwd: '/',
       env: {
         LC_ALL: 'C',
@@ -211,8 +212,7 @@ export class ServerDirectory {
         LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'],
         ...variables,
       },
-      stdio: ['ignore', 'ignore', 'pipe', this.descriptor ?? 'ignore'],
-      detached: true,
+      outputs: ['ignore', 'pipe', this.descriptor ?? 'ignore'],
       uid: account?.uid,
       gid: account?.gid,
     });

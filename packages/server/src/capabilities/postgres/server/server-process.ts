@@ -5,7 +5,6 @@ import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
-import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
 import { CLEAN_STOP_MS, POLL_MS, PROGRESS_CHECK_MS, QUESTION_MS, STALL_MS } from '../settings/limits.ts';
 import {
   CAPACITIES,
@@ -114,10 +113,8 @@ export class ServerProcess {
       this.log.print(line);
     });
     this.closed = new Promise((resolve) => this.child.once('close', resolve));
-    const watchdog = endWithThisProcess(this.child);
     this.ended = new Promise((resolve) => {
       const end = (how: string): void => {
-        watchdog?.kill('SIGKILL');
         this.ending = how;
         resolve(this.child.exitCode === 0);
       };
@@ -264,16 +261,4 @@ export function refuseMemberRole({ parameters }: StartupRequest): void {
       SQL_STATE.notAuthorized,
       `the role "${MEMBER_NAME}" is for Synod itself. Connect as another one`,
     );
-}
-
-/** A shell waits on a pipe from this process. The pipe closes however this process ends, even by SIGKILL. */
-function endWithThisProcess({ pid }: ChildProcess): ChildProcess | undefined {
-  if (pid === undefined) return undefined;
-  const script = 'read line; kill -QUIT "$1"; kill -CONT "$1"';
-  const shell = spawnWithoutFiles('/bin/sh', ['-c', script, 'synod-watchdog', String(pid)], {
-    stdio: ['pipe', 'ignore', 'ignore'],
-    detached: true,
-  });
-  // Without it, the member's next start ends the server.
-  return shell.on('error', () => {});
 }
