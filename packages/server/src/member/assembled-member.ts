@@ -26,6 +26,7 @@ import type { RecentLog } from '../base/log/recent-log.ts';
 import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
 import { forgetAwaitedState, isStateAwaited } from '../engine/storage/replaced-state.ts';
 import type { ClusterFacts } from '../engine/transport/cluster-question.ts';
+import { withoutFoundingFlags } from '../engine/transport/handshake.ts';
 import {
   PeerTransport,
   type PeerTransportOptions,
@@ -218,7 +219,8 @@ export class AssembledMember implements MemberLife {
       onReceive: (from, ...frame) =>
         this.transport.guests.has(from) ? this.receiveInTree(from, ...frame) : this.receive(from, ...frame),
       refused: (peer, reason) => {
-        if (!this.peers.isReplaced(peer)) observer.refused(peer, reason);
+        if (this.peers.isReplaced(peer)) return;
+        observer.refused(peer, this.config.isManaged ? withoutFoundingFlags(reason) : reason);
       },
     };
   }
@@ -230,8 +232,7 @@ export class AssembledMember implements MemberLife {
       knownLife: () => undefined,
       clusterFacts: () => undefined,
       onReceive: (...message) => this.receiveInTree(...message),
-      // Advice on founding a cluster is of no use to it.
-      refused: (peer, reason) => observer.refused(peer, reason.replace(/;.*--initial-cluster.*/, '')),
+      refused: (peer, reason) => observer.refused(peer, withoutFoundingFlags(reason)),
     };
   }
 

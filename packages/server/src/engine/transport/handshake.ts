@@ -155,6 +155,11 @@ export function describeRefusal(answer: RefusingAnswer, clusterId: string): stri
   }
 }
 
+/** For a managed member or an observer, which has no flags for founding a cluster. */
+export function withoutFoundingFlags(refusal: string): string {
+  return refusal.replace(/;[^;]*--initial-cluster.*/, '; if this lasts, run `synod health`');
+}
+
 /** The log message of the refusing side. */
 export function describeStranger(hello: Hello | ForeignHello, answer: RefusingAnswer): string {
   if ('version' in hello)
