@@ -1,3 +1,4 @@
+/** What the leader of a set tells `synod health`. set.long.test.ts has the findings that need no Kubernetes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';

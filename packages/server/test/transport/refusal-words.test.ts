@@ -1,3 +1,4 @@
+/** The advice in the log messages about a refused peer. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
