@@ -8,6 +8,9 @@ import { Cluster } from '../../../harness/cluster.ts';
 import { target } from '../../../harness/target.ts';
 import { STORAGE_TESTS } from './build.ts';
 
+/** Ends a test that hangs. TestWatch starts a cluster for each of its cases, and takes two minutes on an idle machine. */
+const TIMEOUT_MS = 900_000;
+
 async function lendCluster(socket: Socket): Promise<void> {
   const closed = once(socket, 'close');
   const [interval] = await once(socket, 'data');
@@ -30,7 +33,7 @@ describe('kube-apiserver', () => {
   for (const name of execFileSync(STORAGE_TESTS, ['-test.list=^Test'], { encoding: 'utf8' })
     .trim()
     .split('\n'))
-    test(name, async ({ signal }) => {
+    test(name, { timeout: TIMEOUT_MS }, async ({ signal }) => {
       const output = await new Promise<string>((resolve) =>
         execFile(STORAGE_TESTS, [`-test.run=^${name}$`], { env, signal, maxBuffer: 2 ** 28 }, (_, stdout) =>
           resolve(stdout),
