@@ -209,7 +209,7 @@ export class QueueStore {
       window.passTime(nowMs, MESSAGES_A_TICK_MAX);
     }
     const busy = this.deadlines.due(nowMs);
-    // Equal shares: a queue with many due messages does not delay the others, and the order of parts does not matter.
+    // Equal shares: a queue with many due messages does not delay the others.
     const share = Math.ceil(MESSAGES_A_TICK_MAX / busy.length);
     let count = this.sweep() + this.stories.passTime(time, nowMs, MESSAGES_A_TICK_MAX);
     for (const part of busy) {
@@ -297,13 +297,14 @@ class PartDeadlines {
     return this.hiding.size > 0;
   }
 
+  /** S7: sorted by queue. The heap's order differs between members, and the ends of jobs share rows in the order of this list. */
   due(nowMs: number): QueuePart[] {
     this.update();
     for (let item = this.heap.first(); item && item.atMs <= nowMs; item = this.heap.first()) {
       this.heap.remove(item);
       this.outdate(item.value);
     }
-    return [...this.outdated];
+    return [...this.outdated].sort((one, other) => one.facts.queue - other.facts.queue);
   }
 
   outdate(part: QueuePart): void {

@@ -29,8 +29,8 @@ class JobMachine extends QueueMachine {
     return [STORIES_TABLE, JOBS_TABLE].map((table) => [...this.store.backend.scan(table, {})].length);
   }
 
-  sendJob(id: string, keepMs = 5_000): void {
-    this.run({ ...QUEUES, kind: 'sendJob', invocation: '', message: MESSAGE, id, keepMs, sentMs: 1 });
+  sendJob(id: string, keepMs = 5_000, queue = 1): void {
+    this.run({ ...QUEUES, queue, kind: 'sendJob', invocation: '', message: MESSAGE, id, keepMs, sentMs: 1 });
   }
 
   takeOne(): TakenMessage {
@@ -119,6 +119,21 @@ test('a job leaves no row behind, however it goes', () => {
     queues.pass(5_000);
     assert.deepEqual([name, queues.rows, queues.store.stories.timers.nextExpiryMs], [name, [0, 0], Infinity]);
   }
+});
+
+test('S7 jobs that expire in several queues at one tick leave the same rows, with a restart or without', () => {
+  const [steady, restarted] = [false, true].map((restarts) => {
+    const queues = new JobMachine();
+    for (const queue of [2, 1]) {
+      queues.sendJob('a', 5_000, queue);
+      queues.pass(0);
+    }
+    if (restarts) queues.restart();
+    queues.pass(SETTINGS.retentionMs);
+    assert.equal(queues.part.facts.expired, 1);
+    return queues.machine.stateHash();
+  });
+  assert.equal(restarted, steady);
 });
 
 test('S9 a group of queues takes only the versions that the earlier releases understand for it', () => {
