@@ -3,10 +3,10 @@ import type { CoordinationMember } from '@synod/coordination';
 import { METHOD } from '@synod/coordination/service/peer-calls.ts';
 import type { Mutant } from '../members/mutant.ts';
 import { paxosPatches, raftPatches } from './core-patches.ts';
+import { scaleLeaseClock } from './service-mutants.ts';
 
 interface MemberInside {
   readonly calls: { call: (...facts: [unknown, number, unknown, unknown, number | undefined]) => void };
-  readonly leaseKeeper: { readonly parts: { nowMs: () => number } };
 }
 
 const inside = (member: CoordinationMember): MemberInside => member as unknown as MemberInside;
@@ -71,15 +71,6 @@ export const NETWORK_MUTANTS: readonly Mutant[] = [
     name: 'patience-slows-lease-clock',
     of: 'W4',
     what: 'the lease clock runs the slower the longer the election timeout is',
-    life: (life) => {
-      const { parts } = inside(life).leaseKeeper;
-      const { nowMs } = parts;
-      let [trueMs, slowMs] = [nowMs(), nowMs()];
-      parts.nowMs = () => {
-        slowMs += (nowMs() - trueMs) / life.replica.distanceFactor;
-        trueMs = nowMs();
-        return slowMs;
-      };
-    },
+    life: (life) => scaleLeaseClock(life, () => 1 / life.replica.distanceFactor),
   },
 ];

@@ -15,6 +15,7 @@ interface MemberInside {
   readonly leaseKeeper: {
     readonly parts: { nowMs: () => number };
     readonly clock: LeaseClock;
+    tick: (expiryMs: number) => void;
     announce: (epoch: number) => void;
     whenConfirmed: (answer: (payload: undefined) => void, job: () => void) => void;
   };
@@ -27,6 +28,23 @@ interface MemberInside {
 }
 
 const inside = (member: CoordinationMember): MemberInside => member as unknown as MemberInside;
+
+/** Lets a member's leases count `speed()` milliseconds in each true one, both for their deadlines and for their expiry. */
+export function scaleLeaseClock(member: CoordinationMember, speed: () => number): void {
+  const { leaseKeeper } = inside(member);
+  const { parts } = leaseKeeper;
+  const { nowMs } = parts;
+  let trueMs = nowMs();
+  let scaledMs = trueMs;
+  parts.nowMs = () => {
+    const elapsedMs = nowMs() - trueMs;
+    trueMs += elapsedMs;
+    scaledMs += elapsedMs * speed();
+    return scaledMs;
+  };
+  const tick = leaseKeeper.tick.bind(leaseKeeper);
+  leaseKeeper.tick = (expiryMs) => tick(parts.nowMs() - (nowMs() - expiryMs));
+}
 
 /** Changes each watch stream when it is opened. */
 function withStreams(change: (stream: WatchStream, sink: WatchSink, life: CoordinationMember) => void) {
@@ -55,11 +73,7 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
     name: 'lease-clock-runs-fast',
     of: 'C19',
     what: 'the lease clock runs a third too fast',
-    life: (life) => {
-      const { parts } = inside(life).leaseKeeper;
-      const { nowMs } = parts;
-      parts.nowMs = () => nowMs() * 1.33;
-    },
+    life: (life) => scaleLeaseClock(life, () => 1.33),
   },
   {
     name: 'new-leader-shortens-leases',

@@ -69,3 +69,11 @@ for (const mutant of sample(MUTANTS, 4)) {
     assert.fail(`none of ${SEEDS_MAX} seeds shows that ${mutant.what}`);
   });
 }
+
+test('C19: a lease clock that runs fast shows as a lease that ends early, not late', () => {
+  const mutant = MUTANTS.find(({ name }) => name === 'lease-clock-runs-fast');
+  const messages = [1, 2, 3].map(
+    (seed) => runSeed(seed, { protocol: raftUnderTest, mutant }).failure?.message,
+  );
+  assert.match(messages.join('\n'), /ended \d+ ms after it was last renewed/);
+});
