@@ -86,17 +86,9 @@ async function fillAndFree(filler: Filler, site: Site, operator: Operator): Prom
   const client = store.open(on.addresses, site.access, space);
   await client.prepare?.();
   client.close();
-  const names = await fill(filler, site);
-  const megabytes = Math.round((names.length * VALUE_BYTES) / 1e6);
-  site.plan.say(`${store.name} are refused after ${megabytes} MB`);
-  assert.ok(megabytes >= FILLED_MEGABYTES_MIN, 'the last filler has not given its room back');
+  const names = await fillUntilReported(filler, site, operator);
+  assert.ok(megabytesOf(names) >= FILLED_MEGABYTES_MIN, 'the last filler has not given its room back');
   if (filler === QUEUE) await publishUntilRefused(site);
-  await site.load.progress(
-    30,
-    site.load.writers.filter((writer) => SMALL_STORES.includes(writer.store)),
-  );
-  const { stdout } = await operator.attempt('synod health', { on });
-  assert.match(stdout, /^(failure|warning): .*(disk|room)/m, 'synod health says nothing of the disk');
   if (block !== undefined)
     await operator.follow(new Section('disk', 'Free a disk').block(block), { on, words });
   else {
@@ -106,6 +98,30 @@ async function fillAndFree(filler: Filler, site: Site, operator: Operator): Prom
   }
   await untilHealthy(on, operator);
   await site.work();
+}
+
+/**
+ * Fills the disk, and expects that small writes go on and that `synod health` reports the disk.
+ * The last filler may give its room back late, as PostgreSQL does with its next base copy. Health is then right to be
+ * silent, and the next round must find that room.
+ */
+async function fillUntilReported(filler: Filler, site: Site, operator: Operator): Promise<string[]> {
+  const smallWriters = site.load.writers.filter(({ store }) => SMALL_STORES.includes(store));
+  const names: string[] = [];
+  for (let round = 1; ; round++) {
+    const added = await fill(filler, site, round);
+    names.push(...added);
+    site.plan.say(`${filler.store.name} are refused after ${megabytesOf(names)} MB`);
+    if (round > 1)
+      assert.ok(megabytesOf(added) >= FILLED_MEGABYTES_MIN, 'synod health says nothing of the full disk');
+    await site.load.progress(30, smallWriters);
+    const { stdout } = await operator.attempt('synod health', { on: site.founders[0] });
+    if (/^(failure|warning): .*(disk|room)/m.test(stdout)) return names;
+  }
+}
+
+function megabytesOf(names: readonly string[]): number {
+  return Math.round((names.length * VALUE_BYTES) / 1e6);
 }
 
 /** The ledger gets only the accepted ones. So the last comparison demands those, and that the refused one is nowhere. */
@@ -125,13 +141,14 @@ async function publishUntilRefused({ load, founders, access, plan }: Site): Prom
 }
 
 /** Writes through all members until each lane is refused. Resolves to the names that were written. */
-async function fill({ store, space, namePrefix = '', refusal }: Filler, site: Site): Promise<string[]> {
+async function fill(filler: Filler, site: Site, round: number): Promise<string[]> {
+  const { store, space, namePrefix = '', refusal } = filler;
   const names: string[] = [];
   const runLane = async (lane: number): Promise<void> => {
     const client = store.open(site.running[lane % site.running.length]!.addresses, site.access, space);
     try {
       for (let count = 0; ; count++) {
-        const name = `${namePrefix}${lane}-${count}`;
+        const name = `${namePrefix}${round}-${lane}-${count}`;
         await client.create(name, randomBytes(VALUE_BYTES * 0.75).toString('base64'));
         names.push(name);
       }
