@@ -4,14 +4,13 @@ import { dirname, join } from 'node:path';
 
 export const ROOT = join(import.meta.dirname, '..');
 
-/** `npm test` runs the quick files, and CI also the clusters and the searches. `npm run test:all` runs all long files. */
+/** `npm test` runs the quick files, and CI also the clusters and a part of the searches. `npm run test:all` runs all files. */
 export const FILE_KINDS = ['quick', 'clusters', 'searches', 'long'] as const;
 export type FileKind = (typeof FILE_KINDS)[number];
 
 /** Parts of paths, for the files whose kind does not follow from their names and imports. */
 export const NAMED_FILES: Readonly<Record<string, FileKind>> = {
   'server/test/contract/leader-loss.': 'quick',
-  'lab/test/bench/put-cost.': 'clusters',
   'lab/test/crash-images/short-run.': 'clusters',
   // The clock ends a fuzzer that hangs, so it must not run at the low priority of the searches.
   'lab/test/fuzz/': 'clusters',

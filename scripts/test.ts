@@ -17,7 +17,7 @@ const PROGRESS_EVERY_MS = process.stdout.isTTY ? 250 : 5_000;
 const SLOWEST_SHOWN = 5;
 const OTHER_TIERS = `
 These were the quick tests. The other tiers add:
-  .ci/run             real clusters, longer searches, the package, and samples of clients, faults and drills
+  .ci/run             real clusters, the package, and samples of searches, clients, faults and drills
   npm run test:all    every search, client, fault and drill, on both protocols
 To run the tests of one capability, with its real clusters: npm test -- queues`;
 

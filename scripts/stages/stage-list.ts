@@ -18,6 +18,8 @@ const PROTOCOLS = ['raft', 'paxos'];
 const TARGETS = { raft: 'synod', paxos: 'synod-paxos' };
 /** These long files try crashes, hung disks, backups and recovery, where a fault loses data. */
 const LONG_FILES_OF_CI = ['crash-images/', 'hung-disk', 'backup/', 'recovery/'];
+/** Of the simulator's searches, only the hunt for the engine's planted bugs. `npm test` has run new seeds of every world. */
+const SEARCHES_OF_CI = ['consensus/', 'coordination/', 'lab/', 'playground/', 'server/', 'mutants/'];
 const suites = await allSuites();
 
 const steps = (...commands: string[]): Step[] => commands.map((command) => ({ command }));
@@ -38,18 +40,18 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
   ci: [
     CHECK,
     QUICK,
-    clusters(' --one-protocol', LONG_FILES_OF_CI),
-    // The stages from here on leave the processors idle for a part of their time.
     {
       name: 'searches',
       isBackground: true,
       onlyComputes: true,
       steps: steps(
-        'npm test -- --kind searches',
+        // More processes would starve the installs of `clients`, which have the same priority.
+        `SYNOD_TEST_PROCESSES=1 npm test -- --kind searches ${SEARCHES_OF_CI.join(' ')}`,
         'npm test -- --long world/once-failing-seeds world/trace-hashes',
         'npm run explore',
       ),
     },
+    clusters(' --one-protocol', LONG_FILES_OF_CI),
     {
       name: 'clients',
       // Go builds faster if it collects less garbage.
@@ -67,7 +69,7 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
     {
       name: 'package',
       isBackground: true,
-      steps: steps('SYNOD_NODE_VERSIONS= npm run test:package'),
+      steps: steps('node --test --test-skip-pattern=git.URL scripts/package.test.ts'),
     },
     {
       name: 'nemesis',

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { selectedFiles } from '../test-selection.ts';
-import { type FileKind, isLong, ROOT, testFiles } from '../test-tiers.ts';
+import { type FileKind, isLong, kindOf, ROOT, testFiles } from '../test-tiers.ts';
 import { PassedSteps, sourceIn } from './passed-steps.ts';
 import { STAGES } from './stage-list.ts';
 import { runStages, type Stage, type StageSurroundings } from './stage-run.ts';
@@ -57,8 +57,9 @@ test('every test file of the repository is in a tier', () => {
   );
 });
 
-test('of the files that need only Node, CI leaves out only long ones', () => {
-  for (const file of leftOut(testFiles(), STAGES.ci)) assert.ok(isLong(file), file);
+test('of the files that need only Node, CI leaves out only long ones and searches of the simulator', () => {
+  for (const file of leftOut(testFiles(), STAGES.ci))
+    assert.ok(isLong(file) || (kindOf(file) === 'searches' && file.startsWith('packages/simulator/')), file);
 });
 
 test('no background stage has installs, since they would not run', () => {

@@ -41,7 +41,7 @@ export const SUITES: SuiteFolder = {
         installDebianPackages([[existsSync('/usr/lib/python3/dist-packages/etcd3'), 'python3-etcd3']]),
     },
     'same-as-etcd/gateway': { isLong: true },
-    'same-as-etcd/kv': { name: 'same-as-etcd', isSample: true, suitsNamespaces: true },
+    'same-as-etcd/kv': { name: 'same-as-etcd', suitsNamespaces: true },
     'same-as-etcd/range-stream': { isLong: true },
     'same-as-etcd/watch': { suitsNamespaces: true },
     'connection-habits': { suitsNamespaces: true },

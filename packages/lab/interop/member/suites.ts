@@ -15,7 +15,6 @@ export const SUITES: SuiteFolder = {
     'bad-disk': { isSample: true },
     chart: { isLong: true, install: installKubernetes },
     deploy: {
-      isSample: true,
       install: () =>
         void unpackDebianProgram(join(CACHE, 'prometheus'), { name: 'promtool', from: 'prometheus' }),
     },

@@ -47,7 +47,6 @@ export const SUITES: SuiteFolder = {
         if (!isOnce) installPsycopg(join(directory, 'python'));
       },
     },
-    contract: { isSample: true },
     faults: { isSample: true },
   },
 };

@@ -5,7 +5,6 @@ import { installExamplePackages } from './orders/example-imports.ts';
 
 export const SUITES: SuiteFolder = {
   suites: {
-    'embedded-quorum': { isSample: true },
     'orders/typing': { isSample: true, install: installExamplePackages },
     'watch-restarts': { install: () => installNpmClients('etcd3') },
   },
