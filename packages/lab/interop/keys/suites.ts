@@ -20,11 +20,10 @@ export const SUITES: SuiteFolder = {
     'etcd3/calls': { name: 'etcd3', isSample: true, suitsNamespaces: true },
     'etcdctl/cluster': { isConfirmedOnEtcd: true },
     'etcdctl/kv': { isSample: true, suitsNamespaces: true },
-    'etcdctl/lease': { isSample: true, suitsNamespaces: true },
+    'etcdctl/lease': { suitsNamespaces: true },
     'etcdctl/watch': { isSample: true, suitsNamespaces: true },
     gateway: { isSample: true },
     'go-client': {
-      isSample: true,
       isConfirmedOnEtcd: true,
       suitsNamespaces: true,
       install: () =>
