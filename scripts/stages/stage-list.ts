@@ -18,7 +18,10 @@ const PROTOCOLS = ['raft', 'paxos'];
 const TARGETS = { raft: 'synod', paxos: 'synod-paxos' };
 /** These long files try crashes, hung disks, backups and recovery, where a fault loses data. */
 const LONG_FILES_OF_CI = ['crash-images/', 'hung-disk', 'backup/', 'recovery/'];
-/** Of the simulator's searches, only the hunt for the engine's planted bugs. `npm test` has run new seeds of every world. */
+/**
+ * CI runs the searches of the other packages, and the simulator's hunt for the engine's planted bugs.
+ * It leaves out the simulator's other searches, since `npm test` runs new seeds of every world.
+ */
 const SEARCHES_OF_CI = ['consensus/', 'coordination/', 'lab/', 'playground/', 'server/', 'mutants/'];
 const suites = await allSuites();
 
