@@ -1,20 +1,20 @@
 /** `npm run cost`: counts what common operations cost, and compares the counts with recorded.json. See docs/internals/costs.md. */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { globSync, readFileSync, writeFileSync } from 'node:fs';
+import { globSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type CountedRow, type Finding, judge, type RecordedRow } from './verdict.ts';
+import { readRecord, writeRecord } from './record.ts';
+import { type CountedRow, type Finding, judge } from './verdict.ts';
 
 const USAGE = `Usage: npm run cost -- [WORD...] [--record [--because REASON]]
 
   WORD              counts only the rows that have it in their title or in their file's name
   --record          records the rows that are new or have become cheaper
   --because REASON  also records the rows that have become dearer, with this reason`;
-const RECORD = join(import.meta.dirname, 'recorded.json');
 /** Only ends a file that hangs. */
-const FILE_MS_MAX = 30 * 60_000;
+const FILE_MS_MAX = 15 * 60_000;
 const REMEDIES: Readonly<Record<Finding['kind'], string>> = {
   grows: 'The cost must not grow like this. Mend the code.',
   rose: 'Mend the code, or record the rise with `--record --because REASON`.',
@@ -30,9 +30,7 @@ if (values.help) {
   process.exit(0);
 }
 
-const record = new Map(
-  Object.entries(JSON.parse(readFileSync(RECORD, 'utf8')) as Record<string, RecordedRow>),
-);
+const record = readRecord();
 const seen = new Set<string>();
 const failures: string[] = [];
 
@@ -48,7 +46,7 @@ if (words.length === 0 && failures.length === 0)
     else if (values.record) record.delete(title);
     else
       failures.push(`${title}\n    This row is recorded, but no file has it. Remove it with \`--record\`.`);
-if (values.record) writeRecord();
+if (values.record) writeRecord(record);
 if (seen.size === 0 && failures.length === 0)
   failures.push(`No row has one of these words: ${words.join(' ')}`);
 
@@ -85,12 +83,4 @@ function report(row: CountedRow): void {
   console.log(`${findings.length === 0 ? 'ok    ' : 'FAILED'}  ${title} (N = ${n}): ${figures.join(', ')}`);
   if (findings.length > 0)
     failures.push([title, ...findings.map(({ kind, text }) => `${text}. ${REMEDIES[kind]}`)].join('\n    '));
-}
-
-/** One line for each row, so that a diff shows which rows have changed. */
-function writeRecord(): void {
-  const lines = [...record.keys()]
-    .sort()
-    .map((title) => `  ${JSON.stringify(title)}: ${JSON.stringify(record.get(title))}`);
-  writeFileSync(RECORD, `{\n${lines.join(',\n')}\n}\n`);
 }

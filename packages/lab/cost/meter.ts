@@ -6,11 +6,15 @@ import assert from 'node:assert/strict';
 import { Session } from 'node:inspector/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { CostRow, Counts, Meter } from './row.ts';
 
 const SOURCE = /\/packages\/[a-z]+\/src\//;
 /** Shorter timers pace the work itself. */
 const HELD_TIMER_MS_MIN = 50;
+/** The source is at rest if it takes no step for this long. */
+const AT_REST_MS = 100;
+const REST_WAITS_MAX = 30;
 
 const session = new Session();
 session.connect();
@@ -48,7 +52,9 @@ export async function countRow(row: CostRow, n: number): Promise<Counts> {
       const held = new Map<NodeJS.Timeout, () => void>();
       heldTimers = held;
       try {
-        await takeSteps();
+        // The set-up may have left work behind, such as a commit of the store.
+        for (let waits = 0; (await takeSteps()) > 0 && waits < REST_WAITS_MAX; waits++)
+          await sleep(AT_REST_MS);
         await work();
         meter.note('steps', (await takeSteps()) / operations);
       } finally {

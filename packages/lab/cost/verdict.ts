@@ -1,4 +1,5 @@
 /** Compares the counts of a row with each other, and with its record. */
+import type { RecordedRow } from './record.ts';
 import type { RowCounts } from './row.ts';
 
 export interface CountedRow {
@@ -6,13 +7,6 @@ export interface CountedRow {
   readonly n: number;
   readonly grows: readonly string[];
   readonly counts: RowCounts;
-}
-
-export interface RecordedRow {
-  readonly n: number;
-  readonly counts: RowCounts;
-  /** The reason for the last rise. */
-  readonly because?: string;
 }
 
 /** A count may rise by this factor without a reason. It covers the batches that differ from run to run. */
