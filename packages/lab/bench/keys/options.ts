@@ -7,7 +7,7 @@ import { type NetworksPlan, SYSTEMS } from '../networks/compare.ts';
 import { ROWS } from '../networks/rows.ts';
 import type { CalmPlan } from '../overload/calm.ts';
 import type { ChurnPlan } from '../overload/churn.ts';
-import { type OverloadPlan, RATE } from '../overload/overload.ts';
+import { type OverloadPlan, PAIR, RATE } from '../overload/overload.ts';
 import { OVERLOADS } from '../overload/scenarios/all.ts';
 import { type ComparisonPlan, SCENARIOS } from './all-scenarios.ts';
 import { ETCD_SCENARIOS } from './etcd-tools/scenarios.ts';
@@ -135,7 +135,10 @@ function benchCommand(): Command {
         'check that ordinary requests are as fast as in the build of --against',
       ).choices(Object.keys(OVERLOADS)),
     )
-    .option('--floods <names...>', `only these floods of --overload; ${RATE} is the load of typical requests`)
+    .option(
+      '--floods <names...>',
+      `only these floods of --overload; ${RATE}: typical requests; ${PAIR}: a busy writer beside a quiet user`,
+    )
     .option('--scale <n>', 'the share of the full data that --overload stores', positive, 1)
     .option('--no-build', 'run the members of --overload from the sources, not from the built package')
     .option('--no-peers', 'leave etcd and ZooKeeper out of --overload')
@@ -171,6 +174,7 @@ export function readBenchOptions(argv: readonly string[]): BenchOptions {
   const overloads = raw.overload === true ? Object.keys(OVERLOADS) : raw.overload;
   const known = new Set([
     RATE,
+    PAIR,
     ...(overloads ?? []).flatMap((name) => Object.keys(OVERLOADS[name]!(scale).floods)),
   ]);
   if (floods?.some((name) => !overloads || !known.has(name)))

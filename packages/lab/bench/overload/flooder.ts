@@ -11,8 +11,12 @@ export interface FloodOrder {
   readonly scenario: string;
   readonly scale: number;
   readonly visitor: Visitor;
-  /** The name of a flood, or the typical request in closed loops or at a fixed rate. */
-  readonly load: string | { readonly loops: number } | { readonly perSecond: number };
+  /** The name of a flood, the typical request in closed loops or at a fixed rate, or small writes in closed loops. */
+  readonly load:
+    | string
+    | { readonly loops: number }
+    | { readonly perSecond: number }
+    | { readonly writes: number };
   /** Nothing is counted during these first seconds. */
   readonly leadInSeconds: number;
   readonly seconds: number;
@@ -34,7 +38,7 @@ const BURST_MAX = 100;
 process.on('disconnect', () => process.exit());
 const [order] = (await once(process, 'message')) as [FloodOrder];
 const { visitor, load, seconds } = order;
-const { floods, typical } = OVERLOADS[order.scenario]!(order.scale);
+const { floods, typical, write } = OVERLOADS[order.scenario]!(order.scale);
 const counts = { offered: 0, served: 0, failed: 0 };
 let lastFailure = '';
 
@@ -74,6 +78,8 @@ for (const thread of readdirSync('/proc/self/task')) setPriority(Number(thread),
 process.send!('begins');
 if (typeof load === 'string') inClosedLoops(floods[load]!);
 else if ('loops' in load) inClosedLoops({ ...load, step: typical.step });
+else if ('writes' in load)
+  inClosedLoops({ loops: load.writes, connections: OPEN_LOOP_CONNECTIONS, step: write });
 else atRate(load.perSecond);
 await sleep(1000 * order.leadInSeconds);
 const [before, startedMs] = [{ ...counts }, performance.now()];

@@ -38,6 +38,8 @@ export interface OverloadPlan {
 
 /** In `floods`, it names the measurement of the typical request. */
 export const RATE = 'rate';
+/** In `floods`, it names the measurement of a busy writer beside the quiet user. */
+export const PAIR = 'pair';
 const SYNOD = 'Synod';
 const SAMPLE_MS = 50;
 /** A member that takes more is killed, before it takes the machine down. */
@@ -48,6 +50,9 @@ const REST_MS_MAX = 10_000;
 const REST_SAMPLE_MS = 500;
 /** The best rate is the higher of these numbers of closed loops. */
 const LOOP_COUNTS = [8, 64];
+const BUSY_WRITES = 300;
+/** The busy writer runs alone and beside the quiet user in turns, because a machine's speed drifts. */
+const PAIR_ROUNDS = 2;
 /** Longer than a deadline, so that the member's queues are full when the counting begins. */
 const LEAD_IN_SECONDS = 1.5;
 
@@ -112,7 +117,7 @@ class Trial {
   async run(): Promise<void> {
     const isWanted = (name: string): boolean => this.plan.floods?.includes(name) ?? true;
     const floods = Object.keys(this.scenario.floods).filter(isWanted);
-    if (floods.length === 0 && !isWanted(RATE)) return;
+    if (floods.length === 0 && !isWanted(RATE) && !isWanted(PAIR)) return;
     const fillSeconds = await this.startAndFill();
     const size = { memoryMib: Math.max(...this.memories()), diskMib: await this.servers!.diskMib() };
     this.add({ kind: 'size', ...this.names, contents: this.scenario.contents, fillSeconds, ...size });
@@ -123,6 +128,7 @@ class Trial {
       if (!(await this.hasRecovered())) await this.startAndFill();
       await this.measureFlood(flood, calmP99Ms);
     }
+    if (isWanted(PAIR)) await this.measurePair();
   }
 
   async end(): Promise<void> {
@@ -182,6 +188,23 @@ class Trial {
     if (best === 0) throw new Error(`${this.names.system} did not serve ${this.scenario.typical.title}`);
     const overloaded = await rateOf({ perSecond: OVERLOAD_FACTOR * best }, this.plan.seconds);
     this.add({ kind: 'rate', ...this.names, request: this.scenario.typical.title, best, overloaded });
+  }
+
+  private async measurePair(): Promise<void> {
+    const quiet = new QuietUser(this.scenario, this.visitors!.quiet);
+    const write = () => this.flood({ writes: BUSY_WRITES }, LEAD_IN_SECONDS, this.plan.seconds / PAIR_ROUNDS);
+    const figures = { alone: 0, beside: 0, p99Ms: 0 };
+    try {
+      for (let round = 0; round < PAIR_ROUNDS; round++) {
+        figures.alone += (await (await write()).rates).served / PAIR_ROUNDS;
+        const { rates } = await write();
+        figures.p99Ms = Math.max(figures.p99Ms, await quiet.p99Until(rates));
+        figures.beside += (await rates).served / PAIR_ROUNDS;
+      }
+      this.add({ kind: 'pair', ...this.names, ...figures, lost: quiet.lost });
+    } finally {
+      quiet.close();
+    }
   }
 
   /** All but the p99 also covers the time after the flooder has left, until the members rest. */
@@ -257,7 +280,8 @@ class Trial {
     const { scenario, system, ...cells } = cellsOf(row);
     const failures = {
       'quiet user': row.kind === 'flood' && row.lastFailure,
-      flooder: row.kind !== 'size' && (row.kind === 'rate' ? row.overloaded : row.rates).lastFailure,
+      flooder:
+        row.kind === 'rate' ? row.overloaded.lastFailure : row.kind === 'flood' && row.rates.lastFailure,
     };
     const facts = Object.entries(cells).map(([title, cell]) => `${title}: ${cell}`);
     process.stderr.write(

@@ -8,8 +8,8 @@ export const OVERLOAD_FACTOR = 4;
 const SERVED_SHARE_MIN = 0.8;
 /** The flooder must reach this share of the load that it was to offer. */
 const OFFERED_SHARE_MIN = 0.9;
-const P99_FACTOR_MAX = 5;
-const P99_MS_ALWAYS_GOOD = 50;
+/** Half of the members' election timeout. */
+const P99_MS_MAX = 500;
 const HOLD_MS_MAX = 100;
 
 export interface Names {
@@ -32,6 +32,15 @@ export interface RateRow extends Names {
   readonly overloaded: FloodRates;
 }
 
+/** A busy writer, alone and beside the quiet user. */
+export interface PairRow extends Names {
+  readonly kind: 'pair';
+  readonly alone: number;
+  readonly beside: number;
+  readonly p99Ms: number;
+  readonly lost: number;
+}
+
 export interface FloodRow extends Names {
   readonly kind: 'flood';
   readonly flood: string;
@@ -47,7 +56,7 @@ export interface FloodRow extends Names {
   readonly rates: FloodRates;
 }
 
-export type Row = SizeRow | RateRow | FloodRow;
+export type Row = SizeRow | RateRow | PairRow | FloodRow;
 
 /** The bounds that the row breaks. */
 export function faultsOf(row: Row): string[] {
@@ -58,8 +67,14 @@ export function faultsOf(row: Row): string[] {
       rate: row.overloaded.served < SERVED_SHARE_MIN * row.best,
       'too little offered': row.overloaded.offered < OFFERED_SHARE_MIN * OVERLOAD_FACTOR * row.best,
     });
+  if (row.kind === 'pair')
+    return broken({
+      rate: row.beside < SERVED_SHARE_MIN * row.alone,
+      p99: row.p99Ms > P99_MS_MAX,
+      requests: row.lost > 0,
+    });
   return broken({
-    p99: row.p99Ms > Math.max(P99_FACTOR_MAX * row.calmP99Ms, P99_MS_ALWAYS_GOOD),
+    p99: row.p99Ms > P99_MS_MAX,
     requests: row.lost > 0,
     lock: !row.keptLock,
     election: row.elections > 0,
@@ -90,6 +105,13 @@ export function cellsOf(row: Row): Record<string, string> {
       'served /s': figure(row.overloaded.served),
       'of the best': `${Math.round((100 * row.overloaded.served) / row.best)} %`,
     }),
+    ...(row.kind === 'pair' && {
+      'busy writer alone /s': figure(row.alone),
+      'beside the quiet user /s': figure(row.beside),
+      kept: `${Math.round((100 * row.beside) / row.alone)} %`,
+      'quiet p99, ms': figure(row.p99Ms),
+      lost: figure(row.lost),
+    }),
     ...(row.kind === 'flood' && {
       flood: row.flood,
       'quiet p99, ms': `${figure(row.calmP99Ms)} → ${figure(row.p99Ms)}`,
@@ -106,7 +128,9 @@ export function cellsOf(row: Row): Record<string, string> {
 }
 
 export function tablesOf(rows: readonly Row[]): string {
-  const kinds = ['flood', 'rate', 'size'].map((kind) => rows.filter((row) => row.kind === kind).map(cellsOf));
+  const kinds = ['flood', 'pair', 'rate', 'size'].map((kind) =>
+    rows.filter((row) => row.kind === kind).map(cellsOf),
+  );
   return kinds
     .filter((cells) => cells.length > 0)
     .map((cells) => table([Object.keys(cells[0]!), ...cells.map((one) => Object.values(one))]))
