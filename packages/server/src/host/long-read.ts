@@ -15,5 +15,5 @@ export async function longRead<Result>(
     yield bytesOf(result);
     return { head: result };
   }
-  return (await work.built({ isPage: true, begin: async () => kept(await read()) })).head;
+  return (await work.built({ begin: async () => kept(await read()) })).head;
 }

@@ -47,8 +47,7 @@ test('AD5 whatever clients ask and whenever they leave, memory is bounded, nothi
         [],
       );
       assert.ok(all.every(({ hasBegun, isClosed }) => hasBegun === isClosed));
-      const { heldBytes, waiting } = world.admission.figures;
-      assert.deepEqual({ heldBytes, waiting }, { heldBytes: 0, waiting: { time: 0, memory: 0 } });
+      world.assertAllReturned();
     }),
     { numRuns: 200 },
   );
@@ -188,30 +187,4 @@ test("a client's builds go in order, and newest first once one of many has given
   world.nowMs += LONG_WAIT_MS;
   assert.deepEqual(begunAfter(BUILDS_A_LANE_MAX + 1), [true, false, false, false]);
   assert.deepEqual(begunAfter(1), [true, false, false, true]);
-});
-
-test('while others are active, a client gets one large page at a time, and several small ones', () => {
-  const mostAtOnce = (mebibytes: number, hasRival: boolean): number => {
-    const world = new SteppedAdmission();
-    if (hasRival) world.flood(world.begin('rival', 'read', '10.0.0.2'));
-    const pages = Array.from({ length: 20 }, () => {
-      const page = { hasBegun: false, isDone: false };
-      function* begin() {
-        page.hasBegun = true;
-        yield mebibytes * MIB;
-        return { head: 0 };
-      }
-      const work = world.begin('lister');
-      work.later(() => work.build({ isPage: true, begin }, () => (page.isDone = true)));
-      return page;
-    });
-    let most = 0;
-    for (let turn = 0; turn < 200; turn++, world.turns())
-      most = Math.max(most, pages.slice(8).filter((page) => page.hasBegun && !page.isDone).length);
-    assert.ok(pages.every((page) => page.isDone));
-    return most;
-  };
-  assert.equal(mostAtOnce(1, true), 1);
-  assert.equal(mostAtOnce(1, false), 4);
-  assert.equal(mostAtOnce(1 / 64, true), 4);
 });

@@ -1,4 +1,5 @@
 /** An admission whose time and turns the test makes. */
+import assert from 'node:assert/strict';
 import { SYSTEM_CLOCK, type Timer } from '@synod/network/timers/timer-clock.ts';
 import { Admission, kindsOf } from '../../src/base/admission/admission.ts';
 import type { AnswerPlan, AnswerSteps, LongAnswer } from '../../src/base/admission/long-answers.ts';
@@ -38,6 +39,10 @@ export class SteppedAdmission {
 
   turns(count = 1): void {
     for (let turn = 0; turn < count; turn++) for (const job of this.deferred.splice(0)) job();
+  }
+
+  assertAllReturned(): void {
+    for (const [budget, left] of Object.entries(this.admission.outstanding)) assert.equal(left, 0, budget);
   }
 
   /** Lets time pass, with a turn every 50 ms. */

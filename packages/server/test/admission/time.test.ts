@@ -1,26 +1,19 @@
-/** How the turns of the event loop and the log are shared among clients. */
+/** How the turns of the event loop are shared among clients. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Admission } from '../../src/base/admission/admission.ts';
 import {
-  ACCEPTING_TURNS_A_MS,
+  ACCEPTING_TURNS_MAX,
   LANES_MAX,
   LONG_WAIT_MS,
   NEWEST_FIRST_MS,
-  OPERATION_WEIGHT,
   OVERRUN_AFTER_MS,
   OVERRUN_WAITING_MIN,
   PERIOD_MS,
-  SHARED_TURN_MS,
-  SLOW_WRITE_MS,
-  SLOW_WRITES_SHARE,
   TRANSFER_BYTES_A_MS,
   TURN_MS,
-  WINDOW_WEIGHT_MAX,
-  WINDOW_WEIGHT_MIN,
-  WRITE_DELAY_MS,
 } from '../../src/base/admission/limits.ts';
 import type { Work } from '../../src/base/admission/work.ts';
 import { longRead } from '../../src/host/long-read.ts';
@@ -35,46 +28,15 @@ function assertEven(...counts: number[]): void {
   assert.ok(Math.min(...counts) > 50 && Math.max(...counts) - Math.min(...counts) <= 12, `${counts}`);
 }
 
-test('AD1 a turn has a budget, which is shorter while several clients are active', () => {
+test('AD1 a turn has the same budget with one client and with several', () => {
   const world = new SteppedAdmission();
   const floods = times(100, () => world.flood(world.begin('a')));
   world.turns();
   assert.equal(total(floods), TURN_MS);
   world.begin('b').run(() => {});
   world.turns(2);
-  const before = total(floods);
-  world.turns();
-  assert.equal(total(floods) - before, SHARED_TURN_MS);
+  assert.equal(total(floods), 3 * TURN_MS);
 });
-
-for (const [rival, everyMs, operations, isShort] of [
-  ['as busy', 1, 4, false],
-  ['busy, but far less', 1, 1, true],
-  ['modest', 20, 4, true],
-] as const)
-  test(`AD1 beside a busy client, one that is ${rival} gets ${isShort ? 'short' : 'long'} turns`, () => {
-    const world = new SteppedAdmission();
-    const write = (user: string, address: string, count: number): void => {
-      const work = world.begin('', 'write', address);
-      work.run(() => {});
-      work.identify(user);
-      work.run(() => work.mayWrite(0, count, assert.fail));
-      work.end();
-    };
-    for (; world.nowMs < 3_000; world.nowMs++, world.turns()) {
-      write('a', '10.0.0.1', 4);
-      if (world.nowMs % everyMs === 0) write('b', '10.0.0.2', operations);
-    }
-    const flood = times(100, () => world.flood(world.begin('a')));
-    world.turns();
-    assert.equal(total(flood), isShort ? SHARED_TURN_MS : TURN_MS);
-    // A newcomer counts from its first job.
-    world.begin('c').run(() => {});
-    world.turns(2);
-    const before = total(flood);
-    world.turns();
-    assert.equal(total(flood) - before, SHARED_TURN_MS);
-  });
 
 test('a job can close its turn', () => {
   const world = new SteppedAdmission();
@@ -165,100 +127,6 @@ test('what a turn continues through promises counts as its time', async () => {
   assert.equal(seen.size, 5);
 });
 
-test("AD4 a client's writes under way are limited, but only while another client is active", () => {
-  const world = new SteppedAdmission();
-  const submitted: Work[] = [];
-  const write = (user: string): void => {
-    const work = world.begin(user, 'write');
-    work.run(
-      () => work.mayWrite(WINDOW_WEIGHT_MIN / 4, 0, () => submitted.push(work)) && submitted.push(work),
-    );
-  };
-  // Until its signature is checked, a request has no user.
-  times(10, () => [world.begin('').run(() => {}), write('a')]);
-  assert.equal(submitted.splice(0).length, 10);
-  write('b');
-  times(10, () => write('a'));
-  write('b');
-  assert.equal(submitted.length, 1 + 4 + 1);
-  assert.ok(world.begin('a', 'renew').mayWrite(WINDOW_WEIGHT_MIN, 1, assert.fail), 'a renewal passes');
-  submitted[1]!.end();
-  world.turns();
-  assert.equal(submitted.length, 1 + 4 + 1 + 1);
-});
-
-for (const [baseMs, writesAMs] of [
-  [2, 5],
-  [2, 100],
-  [80, 20],
-] as const)
-  test(`AD4 a log that takes ${baseMs} ms and ${writesAMs} writes a millisecond stays busy, and nearly as fast`, () => {
-    const world = new SteppedAdmission();
-    const log: { readonly doneMs: number; readonly done: () => void }[] = [];
-    let freeMs = 0;
-    const write = (user: string, done: () => void): void => {
-      const work = world.begin(user, 'write');
-      const submit = (): void => {
-        freeMs = Math.max(freeMs, world.nowMs) + 1 / writesAMs;
-        log.push({ doneMs: freeMs + baseMs, done: () => [work.end(), done()] });
-      };
-      work.run(() => work.mayWrite(0, 1, submit) && submit());
-    };
-    let [flooded, slowestMs] = [0, 0];
-    const flood = (): void => write('flooder', () => [flooded++, flood()]);
-    const run = (milliseconds: number): void => {
-      for (const endMs = world.nowMs + milliseconds; world.nowMs < endMs; world.nowMs++) {
-        const sinceMs = world.nowMs;
-        if (sinceMs % 20 === 0)
-          write('quiet', () => (slowestMs = Math.max(slowestMs, world.nowMs - sinceMs)));
-        while (log[0] !== undefined && log[0].doneMs <= world.nowMs) log.shift()!.done();
-        world.turns();
-      }
-    };
-    run(100);
-    times(WINDOW_WEIGHT_MAX / OPERATION_WEIGHT, flood);
-    run(50 * (baseMs + WRITE_DELAY_MS));
-    [flooded, slowestMs] = [0, 0];
-    run(500);
-    assert.ok(flooded > 0.9 * 500 * writesAMs, `${flooded} writes`);
-    assert.ok(slowestMs <= 1.3 * baseMs + 2 * WRITE_DELAY_MS, `${slowestMs} ms`);
-  });
-
-test("AD4 a full window rests while a modest client's writes are slow, and not for long after", () => {
-  const world = new SteppedAdmission();
-  const underWay: Work[] = [];
-  const write = (user: string, into: Work[]): void => {
-    const work = world.begin(user, 'write');
-    work.run(
-      () =>
-        work.mayWrite(WINDOW_WEIGHT_MAX * Number(user === 'flooder'), 1, () => into.push(work)) &&
-        into.push(work),
-    );
-  };
-  const quietWrite = (tookMs: number): void => {
-    const own: Work[] = [];
-    write('quiet', own);
-    world.nowMs += tookMs;
-    own[0]!.end();
-    world.turns();
-  };
-  const goesOnAtOnce = (): boolean => {
-    world.nowMs += 10;
-    underWay.pop()!.end();
-    world.turns();
-    return underWay.length > 0;
-  };
-  world.begin('flooder').run(() => {});
-  times(2, () => quietWrite(1));
-  times(5, () => write('flooder', underWay));
-  assert.equal(goesOnAtOnce(), true);
-  quietWrite(2 * SLOW_WRITE_MS + 1);
-  assert.equal(goesOnAtOnce(), false);
-  world.pass(4 * SLOW_WRITE_MS);
-  times(1 / SLOW_WRITES_SHARE, () => quietWrite(1));
-  assert.equal(goesOnAtOnce(), true);
-});
-
 test('AD3 the newest job of a lane goes first while its requests give up after long waits', () => {
   const world = new SteppedAdmission();
   const order: number[] = [];
@@ -313,7 +181,7 @@ test('new connections are accepted before waiting jobs run, but do not starve th
   const world = new SteppedAdmission();
   const tally = world.flood(world.begin('a'));
   const accept = (turns: number) => times(turns, () => [world.accepted++, world.turns()]);
-  accept(ACCEPTING_TURNS_A_MS * TURN_MS);
+  accept(ACCEPTING_TURNS_MAX);
   assert.equal(tally.jobs, 0);
   accept(1);
   assert.equal(tally.jobs, 1);

@@ -13,6 +13,8 @@ import { ANY_WEB_ACCESS } from '@synod/network/http1/web-access.ts';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { Relay } from '@synod/network/test/relay.ts';
+import { until } from '@synod/network/test/until.ts';
+import type { Admission } from '../../src/base/admission/admission.ts';
 import type { Log } from '../../src/base/log/log.ts';
 import type { ConsulHttpSettings } from '../../src/capabilities/consul/consul.ts';
 import type { DnsConfig } from '../../src/capabilities/consul/dns/consul-dns.ts';
@@ -159,6 +161,8 @@ export class TestCluster {
   private named: number;
   /** Observers, and members that were removed from the cluster. */
   private readonly former: TestMember[] = [];
+  /** Of all members that have run in this process. */
+  private readonly admissions: Admission[] = [];
 
   private constructor(directory: string, members: TestMember[], options: ClusterOptions) {
     this.directory = directory;
@@ -213,8 +217,11 @@ export class TestCluster {
 
   /** Starts a member in this process. It serves clients when its `ready` resolves. */
   async start(member: TestMember, paces: MemberTuning = TEST_TUNING): Promise<RunningMember> {
-    const { onHost } = this.options;
-    const tuning = onHost === undefined ? paces : { ...paces, onHost };
+    const onHost: MemberTuning['onHost'] = (host, control) => {
+      this.admissions.push(host.admission);
+      (this.options.onHost ?? paces.onHost)?.(host, control);
+    };
+    const tuning = { ...paces, onHost };
     const log = logInto(member.lines);
     const running = await startMember(CAPABILITIES, member.config, log, tuning);
     member.running = running;
@@ -379,6 +386,13 @@ export class TestCluster {
         0,
         'an assertion has failed at a member',
       );
+    const unreturned = () =>
+      this.admissions.flatMap(({ outstanding }) =>
+        Object.entries(outstanding).filter(([, left]) => left !== 0),
+      );
+    await until(() => unreturned().length === 0).catch(() =>
+      assert.fail(`AD16 a budget has not returned to zero: ${unreturned().join('; ')}`),
+    );
   }
 }
 

@@ -81,8 +81,8 @@ export class Admission {
       lanes,
       budget,
       turns,
-      answers: new LongAnswers(budget, Math.min(ANSWER_SHARE * memoryBytes, ANSWER_BYTES_MAX), turns, timers),
-      windows: new WriteWindows(turns, timers),
+      answers: new LongAnswers(budget, Math.min(ANSWER_SHARE * memoryBytes, ANSWER_BYTES_MAX), timers),
+      windows: new WriteWindows(clock),
       refusals: { busy: 0, tooLarge: 0, stalled: 0 },
     };
   }
@@ -157,7 +157,7 @@ export class Admission {
     const { turns, budget, answers, windows, refusals } = this.parts;
     return {
       waiting: {
-        time: turns.waitingCount + windows.waitingCount,
+        time: turns.waitingCount + windows.total('waitingCount'),
         memory: budget.waitingCount + answers.waitingCount,
       },
       heldBytes: budget.heldBytes,
@@ -165,6 +165,17 @@ export class Admission {
       busyMs: turns.busyMs,
       waitedMs: turns.waitedMs,
       refusals: { ...refusals },
+    };
+  }
+
+  /** What clients hold or wait for. Each figure returns to zero when all clients have left. */
+  get outstanding(): Readonly<Record<string, number>> {
+    return {
+      ...this.figures.waiting,
+      bytes: this.parts.budget.heldBytes,
+      stalls: this.parts.budget.stalls.size,
+      standingBytes: this.standingBudget.heldBytes,
+      writeWeight: this.parts.windows.total('weight'),
     };
   }
 

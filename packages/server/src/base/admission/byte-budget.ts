@@ -3,6 +3,7 @@
  * room. One holding at a time may go beyond its owner's share. So waiting holdings cannot block each other, and an answer may be
  * larger than the budget.
  */
+import { assert } from '@synod/consensus';
 import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { EXHAUSTING_SHARE, REVIEW_MS, SMALL_BYTES, STALL_MS_MAX, WAIT_MS_MAX } from './limits.ts';
 
@@ -50,6 +51,7 @@ export class ByteBudget {
   /** Counts bytes that cannot wait, until `give`. @returns false if the owner now has more than its share */
   take(owner: string, bytes: number): boolean {
     const held = (this.byOwner.get(owner) ?? 0) + bytes;
+    assert(held >= 0, 'an owner gives back only the memory that it has taken');
     if (held === 0) this.byOwner.delete(owner);
     else this.byOwner.set(owner, held);
     this.sharedBytes += bytes;

@@ -13,7 +13,7 @@ import {
 } from './limits.ts';
 
 export interface RequestKind {
-  /** With the protocol, such as `etcd Range`. It comes from a table of the server, and never from a client. */
+  /** Begins with the protocol, as in `etcd Range`. It comes from a table of the server, and never from a client. */
   readonly name: string;
   /** Renewals, health checks and an operator's commands. They get half of the time, however many others wait. */
   readonly isUrgent?: boolean;
@@ -38,31 +38,19 @@ export interface LaneJob {
   readonly request: { readonly isOver: boolean } | undefined;
 }
 
-export interface OperationRate {
-  perSecond: number;
-  atMs: number;
-}
-
 /** A user at one address. */
 export class LaneClient extends FairShare<LaneJob> {
   /** With its namespace. */
   readonly user: string;
   readonly address: string;
-  /** Urgent requests have a `LaneClient` of their own, with the same name. */
-  readonly name: string;
   /** Whose share of the memory its requests take. */
   readonly owner: string;
-  /** When one of its writes last had to wait for its window. */
-  windowFullMs = Number.NEGATIVE_INFINITY;
-  /** Of its ended requests, while others are active. */
-  readonly rate: OperationRate = { perSecond: 0, atMs: Number.NEGATIVE_INFINITY };
   readonly lanes = new Map<RequestKind, RequestLane>();
 
   constructor(parent: Group, user: string, address: string) {
     super(parent);
     this.user = user;
     this.address = address;
-    this.name = `${user} ${address}`;
     this.owner = user === '' || user.endsWith('/') ? address : user;
   }
 }
@@ -70,6 +58,8 @@ export class LaneClient extends FairShare<LaneJob> {
 export class RequestLane extends FairShare<LaneJob> {
   readonly client: LaneClient;
   readonly kind: RequestKind;
+  /** Its namespace and protocol. */
+  readonly windowName: string;
   /** Since the last period began. */
   requests = 0;
   busyMs = 0;
@@ -86,10 +76,11 @@ export class RequestLane extends FairShare<LaneJob> {
   private givesUpSinceMs = 0;
   private overrunMs = Number.NEGATIVE_INFINITY;
 
-  constructor(client: LaneClient, kind: RequestKind) {
+  constructor(client: LaneClient, kind: RequestKind, namespace: string) {
     super(client);
     this.client = client;
     this.kind = kind;
+    this.windowName = `${namespace} ${kind.name.split(' ', 1)[0]}`;
   }
 
   /** A request has ended after a long wait. */
@@ -176,7 +167,7 @@ export class Lanes {
     }
     let lane = client.lanes.get(kind);
     if (lane === undefined) {
-      lane = new RequestLane(client, kind);
+      lane = new RequestLane(client, kind, namespace);
       client.lanes.set(kind, lane);
       this.all.add(lane);
     }

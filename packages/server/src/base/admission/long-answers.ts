@@ -8,8 +8,7 @@ import { TextMap } from '@synod/coordination/state/text-map.ts';
 import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { ByteBudget, ByteHolding } from './byte-budget.ts';
 import type { RequestLane } from './lanes.ts';
-import { BUILDS_A_LANE_MAX, LARGE_PAGE_BYTES, LONG_WAIT_MS, SMALL_BYTES, WAIT_MS_MAX } from './limits.ts';
-import type { Turns } from './turns.ts';
+import { BUILDS_A_LANE_MAX, LONG_WAIT_MS, SMALL_BYTES, WAIT_MS_MAX } from './limits.ts';
 import { answerTooLarge, BUSY } from './work-refusal.ts';
 
 /** Each step does about a millisecond of work, and may yield the next part, or a number of bytes that it keeps for later steps. */
@@ -27,8 +26,6 @@ export interface AnswerPlan<Head> {
   readonly key?: string | undefined;
   /** Changes when the answer may change. Ask for the answer after a read's quorum round, so that the version is current. */
   readonly version?: () => unknown;
-  /** Its size has a limit, and `begin` causes work outside of jobs. While others are active, a lane builds one large page at a time. */
-  readonly isPage?: boolean;
   /** The steps must read one consistent view. If they are dropped, their `finally` blocks run. */
   readonly begin: () => AnswerSteps<Head> | Promise<AnswerSteps<Head>>;
 }
@@ -52,22 +49,19 @@ interface Seats {
   readonly running: Set<Build>;
   /** Oldest first. Some may be over. */
   readonly waiting: Build[];
-  runningMax: number;
 }
 
 export class LongAnswers {
   readonly budget: ByteBudget;
   readonly bytesMax: number;
   private readonly clock: TimerClock;
-  private readonly turns: Turns;
   /** The newest build of each key. */
   private readonly byKey = new TextMap<string, Build>();
   /** Only lanes with an unfinished build. */
   private readonly seats = new Map<RequestLane, Seats>();
   waitingCount = 0;
 
-  constructor(budget: ByteBudget, bytesMax: number, turns: Turns, clock: TimerClock) {
-    this.turns = turns;
+  constructor(budget: ByteBudget, bytesMax: number, clock: TimerClock) {
     this.budget = budget;
     this.bytesMax = bytesMax;
     this.clock = clock;
@@ -93,13 +87,9 @@ export class LongAnswers {
 
   /** @returns whether the build may begin now */
   private seat(build: Build): boolean {
-    const seats: Seats = this.seats.get(build.lane) ?? {
-      running: new Set(),
-      waiting: [],
-      runningMax: BUILDS_A_LANE_MAX,
-    };
+    const seats: Seats = this.seats.get(build.lane) ?? { running: new Set(), waiting: [] };
     this.seats.set(build.lane, seats);
-    if (seats.running.size < seats.runningMax) {
+    if (seats.running.size < BUILDS_A_LANE_MAX) {
       seats.running.add(build);
       return true;
     }
@@ -115,11 +105,8 @@ export class LongAnswers {
   /** The build takes no more steps. */
   ended(build: Build): void {
     const seats = this.seats.get(build.lane);
-    if (seats?.running.delete(build)) {
-      const isLargePage = build.plan.isPage === true && build.holding.bytes > LARGE_PAGE_BYTES;
-      seats.runningMax = isLargePage && this.turns.isShared ? 1 : BUILDS_A_LANE_MAX;
-      this.seatNext(build.lane, seats);
-    } else if (build.patience !== undefined) {
+    if (seats?.running.delete(build)) this.seatNext(build.lane, seats);
+    else if (build.patience !== undefined) {
       this.endWait(build);
       const nowMs = this.clock.nowMs();
       if (nowMs - build.waitsSinceMs >= LONG_WAIT_MS) build.lane.gaveUp(nowMs);
@@ -133,9 +120,9 @@ export class LongAnswers {
     if (key !== undefined && this.byKey.get(key) === build) this.byKey.delete(key);
   }
 
-  private seatNext(lane: RequestLane, { running, waiting, runningMax }: Seats): void {
+  private seatNext(lane: RequestLane, { running, waiting }: Seats): void {
     const isNewestFirst = lane.isNewestFirst(this.clock.nowMs());
-    while (running.size < runningMax && waiting.length > 0) {
+    while (running.size < BUILDS_A_LANE_MAX && waiting.length > 0) {
       const next = (isNewestFirst ? waiting.pop() : waiting.shift())!;
       if (next.isOver) continue;
       this.endWait(next);

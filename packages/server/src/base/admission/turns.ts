@@ -2,15 +2,8 @@
  * Gives clients' jobs a budget of time in each turn of the event loop. Consensus has no budget, so it runs in every turn. Jobs
  * beyond the budget wait in their lanes, and take fair turns by the time that they have used.
  */
-import type { LaneClient, LaneJob, Lanes, OperationRate, RequestLane } from './lanes.ts';
-import {
-  ACCEPTING_TURNS_A_MS,
-  ACTIVE_MS,
-  BUSY_OPERATIONS_A_SECOND,
-  BUSY_SHARE,
-  SHARED_TURN_MS,
-  TURN_MS,
-} from './limits.ts';
+import type { LaneJob, Lanes, RequestLane } from './lanes.ts';
+import { ACCEPTING_TURNS_MAX, TURN_MS } from './limits.ts';
 
 export interface TurnClock {
   nowMs(): number;
@@ -30,7 +23,6 @@ export class Turns {
   busyMs = 0;
   /** The sum of all jobs' waits. */
   waitedMs = 0;
-  readonly clients = new ActiveClients();
   private readonly clock: TurnClock;
   private readonly lanes: Lanes;
   private spentMs = 0;
@@ -39,7 +31,7 @@ export class Turns {
   private jobBeganMs: number | undefined = undefined;
   /** The job that `goesOnNow` has begun. */
   private open: { readonly lane: RequestLane; readonly request: object } | undefined = undefined;
-  turnEndedMs: number;
+  private turnEndedMs: number;
   private accepted = 0;
   private acceptingTurns = 0;
 
@@ -47,16 +39,6 @@ export class Turns {
     this.clock = clock;
     this.lanes = lanes;
     this.turnEndedMs = clock.nowMs();
-  }
-
-  /** Whether several clients were active lately. */
-  get isShared(): boolean {
-    return this.clients.areSeveral(this.turnEndedMs);
-  }
-
-  /** Whether one of them asks for little. */
-  get isUnequal(): boolean {
-    return this.clients.areUnequal(this.turnEndedMs);
   }
 
   /** Runs the job now if the turn has time left, and no earlier job of its lane waits. @returns whether it did */
@@ -109,13 +91,9 @@ export class Turns {
     this.spentMs = TURN_MS;
   }
 
-  private get budgetMs(): number {
-    return this.isUnequal ? SHARED_TURN_MS : TURN_MS;
-  }
-
   private get isSpent(): boolean {
     const runningMs = this.jobBeganMs === undefined ? 0 : this.clock.nowMs() - this.jobBeganMs;
-    return this.spentMs + runningMs >= this.budgetMs;
+    return this.spentMs + runningMs >= TURN_MS;
   }
 
   private plan(): void {
@@ -132,8 +110,7 @@ export class Turns {
     this.lanes.age(nowMs);
     this.spentMs = 0;
     const accepted = this.clock.acceptedCount?.() ?? 0;
-    const isAccepting =
-      accepted !== this.accepted && this.acceptingTurns < ACCEPTING_TURNS_A_MS * this.budgetMs;
+    const isAccepting = accepted !== this.accepted && this.acceptingTurns < ACCEPTING_TURNS_MAX;
     this.accepted = accepted;
     this.acceptingTurns = isAccepting ? this.acceptingTurns + 1 : 0;
     this.runWaiting(isAccepting ? 0 : this.waitingCount);
@@ -167,66 +144,11 @@ export class Turns {
   };
 
   private endJob(lane: RequestLane): void {
-    const beganMs = this.jobBeganMs!;
-    const tookMs = this.clock.nowMs() - beganMs;
+    const tookMs = this.clock.nowMs() - this.jobBeganMs!;
     this.jobBeganMs = undefined;
     this.spentMs += tookMs;
     this.busyMs += tookMs;
     lane.busyMs += tookMs;
     if (this.waitingCount > 0) lane.charge(tookMs);
-    this.clients.noteJob(lane.client, beganMs);
   }
-}
-
-/**
- * Tells whether a thread has several clients, and whether one of them asks for little. Short turns and small write windows protect such a
- * client, and cost the others throughput. If all clients are about equally busy, they would only slow each other down.
- */
-class ActiveClients {
-  private lastClient: LaneClient | undefined = undefined;
-  private lastJobMs = 0;
-  private severalUntilMs = Number.NEGATIVE_INFINITY;
-  private unequalUntilMs = Number.NEGATIVE_INFINITY;
-  private busiest: OperationRate | undefined = undefined;
-
-  areSeveral(nowMs: number): boolean {
-    return nowMs < this.severalUntilMs;
-  }
-
-  /** Whether there are several, and not all of them are busy. */
-  areUnequal(nowMs: number): boolean {
-    return this.areSeveral(nowMs) && nowMs < this.unequalUntilMs;
-  }
-
-  /** A request may have jobs before its user is known. So a job without a user is no second client, if it has the same address. */
-  noteJob(client: LaneClient, nowMs: number): void {
-    // A client with many jobs in a row is judged once in a millisecond.
-    if (client === this.lastClient && nowMs - this.lastJobMs < 1) return;
-    const { lastClient = client } = this;
-    if (client !== lastClient && client.owner === lastClient.address) return;
-    if (client.name !== lastClient.name && client.address !== lastClient.owner)
-      this.severalUntilMs = nowMs + ACTIVE_MS;
-    this.lastClient = client;
-    this.lastJobMs = nowMs;
-    if (this.areSeveral(nowMs) && !this.isBusy(client, nowMs)) this.unequalUntilMs = nowMs + ACTIVE_MS;
-  }
-
-  /** Only ended requests count. So a client does not become busy because its requests pile up. */
-  noteEnd(client: LaneClient | undefined, operations: number, nowMs: number): void {
-    if (client === undefined || !this.areSeveral(nowMs)) return;
-    const { rate } = client;
-    rate.perSecond = perSecondOf(rate, nowMs) + operations;
-    rate.atMs = nowMs;
-    if (rate.perSecond > perSecondOf(this.busiest, nowMs)) this.busiest = rate;
-  }
-
-  private isBusy(client: LaneClient, nowMs: number): boolean {
-    const least = Math.max(BUSY_OPERATIONS_A_SECOND, BUSY_SHARE * perSecondOf(this.busiest, nowMs));
-    return perSecondOf(client.rate, nowMs) >= least;
-  }
-}
-
-/** The count fades with a time constant of one second. */
-function perSecondOf(rate: OperationRate | undefined, nowMs: number): number {
-  return rate === undefined ? 0 : rate.perSecond * Math.exp((rate.atMs - nowMs) / 1_000);
 }

@@ -2,7 +2,7 @@
 
 import type { PartSink } from '@synod/network/sockets/part-sink.ts';
 import type { ByteBudget, ByteHolding, LimitedWait } from './byte-budget.ts';
-import type { LaneClient, Lanes, RequestKind, RequestLane, RequestOrigin } from './lanes.ts';
+import type { Lanes, RequestKind, RequestLane, RequestOrigin } from './lanes.ts';
 import { LONG_WAIT_MS, OPERATION_WEIGHT, REQUEST_BYTES, SMALL_BYTES, TRANSFER_BYTES_A_MS } from './limits.ts';
 import type { AnswerPlan, AnswerReader, Build, LongAnswer, LongAnswers } from './long-answers.ts';
 import { SPARE_TIME } from './spare-time.ts';
@@ -32,12 +32,8 @@ export class Work {
   private readonly parts: WorkParts;
   private requester: RequestOrigin;
   private knownLane: RequestLane | undefined = undefined;
-  /** Whose jobs it had before `identify`. */
-  private firstClient: LaneClient | undefined = undefined;
   private holding: ByteHolding | undefined = undefined;
   private windowed: WindowedWrite | undefined = undefined;
-  /** What it adds to its client's rate. */
-  private operations = 1;
   /** Set while it waits for its turn, or in its client's window. */
   private waitsSinceMs: number | undefined = undefined;
   private stall: LimitedWait | undefined = undefined;
@@ -54,7 +50,6 @@ export class Work {
   identify(user: string | undefined, kind: RequestKind = this.requester.kind): void {
     this.requester = { ...this.requester, user: user ?? '', kind };
     if (this.knownLane !== undefined && this.knownLane.requests > 0) this.knownLane.requests--;
-    this.firstClient ??= this.knownLane?.client;
     this.knownLane = undefined;
     this.hasBegun = false;
   }
@@ -93,9 +88,10 @@ export class Work {
   }
 
   /** As `turn`, for a write: see `mayWrite`. */
-  writeTurn(bytes: number, operations: number): Promise<void> {
-    if (!this.parts.windows.applyTo(this.lane)) return this.turn();
-    return this.refusable((go) => this.mayWrite(bytes, operations, go) && this.later(go));
+  async writeTurn(bytes: number, operations: number): Promise<void> {
+    await this.turn();
+    let go: (() => void) | undefined;
+    if (!this.mayWrite(bytes, operations, () => go?.())) await this.refusable((end) => (go = end));
   }
 
   /** Resolves when its turn comes. What follows counts as its time, until it waits again. Rejects with a WorkRefusal. */
@@ -144,19 +140,26 @@ export class Work {
   }
 
   /**
-   * Before a write enters the log. It counts as under way until the request is over. An urgent write never waits.
+   * Before a write enters the log. It is under way until `endWrite`, the request's next write, or its answer. An urgent write never waits.
+   * @param operations the keys, copies and events that it causes
    * @returns false if it must wait. Then `submit` is called in a later turn, unless the request is over by then
    */
   mayWrite(bytes: number, operations: number, submit: () => void): boolean {
-    const { windows, clock } = this.parts;
-    if (this.isOver || this.isUrgent || this.windowed !== undefined || !windows.applyTo(this.lane))
-      return true;
-    const weight = bytes + operations * OPERATION_WEIGHT;
-    this.operations = Math.max(1, Math.round(weight / OPERATION_WEIGHT));
-    this.windowed = { lane: this.lane, weight, go: () => this.later(submit), entered: undefined };
-    if (windows.enter(this.windowed)) return true;
-    this.waitsSinceMs = clock.nowMs();
+    if (this.isOver || this.isUrgent || this.windowed?.state === 'waiting') return true;
+    this.endWrite();
+    const { lane } = this;
+    const weight = bytes + Math.max(1, Math.ceil(operations)) * OPERATION_WEIGHT;
+    this.windowed = this.parts.windows.of(lane).enter(lane.client.owner, weight, () => this.later(submit));
+    if (this.windowed.state === 'underWay') return true;
+    this.waitsSinceMs = this.parts.clock.nowMs();
     return false;
+  }
+
+  /** For a request that goes on after its write. */
+  endWrite(): void {
+    if (this.windowed === undefined || (this.windowed.state === 'waiting' && !this.isOver)) return;
+    this.windowed.window.leave(this.windowed);
+    this.windowed = undefined;
   }
 
   /** For a protocol whose clients can send any number of requests. @returns false if there is no memory for one more that waits */
@@ -224,7 +227,7 @@ export class Work {
   /** For an answer that is complete, and waits in the output of its connection. It counts until the request is over. */
   awaitReading(bytes: number, giveUp: () => void, progress: () => number): void {
     if (this.isOver) return;
-    this.leaveWindow();
+    this.endWrite();
     // A built answer counts already, and only once for all its readers.
     if (this.mayKeep(this.reading === undefined ? bytes : 0)) this.awaitClient(giveUp, progress);
     else giveUp();
@@ -240,6 +243,7 @@ export class Work {
 
   /** Calls back once, perhaps before it returns. The answer's memory counts until the request is over, or builds another. */
   build<Head>(plan: AnswerPlan<Head>, done: (outcome: LongAnswer<Head> | Error) => void): void {
+    this.endWrite();
     this.stopReading();
     if (this.isOver) {
       done(CLIENT_GONE);
@@ -265,6 +269,7 @@ export class Work {
 
   /** Sends the first part now, and the others in turns, no faster than the client reads. */
   send(parts: Iterable<Uint8Array>, sink: PartSink): void {
+    this.endWrite();
     const iterator = parts[Symbol.iterator]();
     let next = iterator.next();
     const sendNext = (): void => {
@@ -295,18 +300,13 @@ export class Work {
     this.isOver = true;
     // The steps of a backup are urgent, as are all commands of an operator.
     if (!this.isUrgent) SPARE_TIME.noteDemand();
-    const { clients, turnEndedMs } = this.parts.turns;
-    const { operations } = this;
-    const client = this.knownLane?.client;
-    clients.noteEnd(client, operations, turnEndedMs);
-    if (this.firstClient !== client) clients.noteEnd(this.firstClient, operations, turnEndedMs);
     if (this.waitsSinceMs !== undefined) {
       const nowMs = this.parts.clock.nowMs();
       if (nowMs - this.waitsSinceMs >= LONG_WAIT_MS) this.lane.gaveUp(nowMs);
     }
     if (this.stall !== undefined) this.awaitClient(undefined);
     if (this.holding !== undefined) this.parts.budget.release(this.holding);
-    this.leaveWindow();
+    this.endWrite();
     this.stopReading();
     if (this.interrupts !== undefined) for (const interrupt of this.interrupts) interrupt(CLIENT_GONE);
   }
@@ -367,11 +367,6 @@ export class Work {
     };
     interrupts.add(end);
     return end;
-  }
-
-  private leaveWindow(): void {
-    if (this.windowed !== undefined) this.parts.windows.leave(this.windowed);
-    this.windowed = undefined;
   }
 
   private stopReading(): void {

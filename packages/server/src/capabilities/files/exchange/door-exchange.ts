@@ -97,7 +97,7 @@ export class DoorExchange {
         const { isFolder, files: removed } = change as { isFolder?: boolean; files?: unknown[] };
         const count = isFolder ? FOLDER_FILES_MAX : (removed?.length ?? 1);
         await this.work.writeTurn(0, count);
-        return await files.change(kind, change);
+        return await files.change(kind, change).finally(() => this.work.endWrite());
       },
       read: (file, range) => this.blocks(file.size, files.read(file, range)),
     };
@@ -152,7 +152,6 @@ export class DoorExchange {
   /** As `send` with status 200. Only a few of a client's requests read and write their texts at a time. */
   async sendLong(headers: OutgoingHttpHeaders, read: () => Promise<Iterable<string>>): Promise<void> {
     const { parts, bytes } = await this.work.built({
-      isPage: true,
       begin: async () => partsOf(await read()),
     });
     this.begin(200, { ...headers, 'content-length': bytes });

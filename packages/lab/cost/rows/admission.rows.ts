@@ -1,0 +1,34 @@
+/** What admission costs clients that have done nothing wrong. Time is simulated. */
+import { ModelledLog } from '../../../server/test/admission/modelled-log.ts';
+import type { CostRow } from '../row.ts';
+
+const RUN_MS = 5_000;
+
+export const ROWS: readonly CostRow[] = [
+  {
+    name: 'admission: a busy writer beside a quiet one, while every twentieth sync is slow',
+    of: 'writes in flight',
+    n: 100,
+    async run(n, meter) {
+      const log = new ModelledLog({ syncMs: (nth) => (nth % 20 === 0 ? 60 : 10) });
+      log.quiet();
+      const busy = log.busy(n);
+      log.run(RUN_MS);
+      meter.note('simulated ms for a write', (RUN_MS * n) / busy.writes);
+      await meter.steps(() => log.run(RUN_MS), busy.writes);
+    },
+  },
+  {
+    name: 'admission: a quiet writer beside a flood, on a thin link',
+    of: 'writes in flight',
+    n: 3_000,
+    run(n, meter) {
+      const log = new ModelledLog({ syncMs: () => 1, writesAMs: 2 });
+      const quiet = log.quiet();
+      log.busy(n);
+      log.run(4 * RUN_MS);
+      log.run(RUN_MS);
+      meter.note('simulated ms for a write', quiet.slowestMs);
+    },
+  },
+];
