@@ -3,7 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { kindsOf } from '../../src/base/admission/admission.ts';
-import { WINDOW_WEIGHT_MAX, WRITE_DELAY_MS } from '../../src/base/admission/limits.ts';
+import {
+  OPERATION_WEIGHT,
+  WINDOW_WEIGHT_MAX,
+  WINDOW_WEIGHT_USUAL,
+  WRITE_DELAY_MS,
+} from '../../src/base/admission/limits.ts';
 import type { Work } from '../../src/base/admission/work.ts';
 import { ModelledLog } from './modelled-log.ts';
 import { KINDS, SteppedAdmission } from './stepped-admission.ts';
@@ -39,17 +44,27 @@ for (const [writesAMs, roundTripMs] of [
   test(`AD4 a link for ${writesAMs} writes a millisecond with a round trip of ${roundTripMs} ms stays busy, and its queue short`, () => {
     const log = new ModelledLog({ syncMs: () => 1, writesAMs, roundTripMs });
     const [quiet, busy] = [log.quiet(), log.busy(20_000)];
-    log.run(10_000 / writesAMs + 20 * roundTripMs + 1_000);
+    log.run(2_000 / writesAMs + 20 * roundTripMs + 1_000);
     log.run(3_000);
     assert.ok(busy.writes + quiet.writes > 0.9 * 3_000 * writesAMs, `${busy.writes} writes`);
     assert.ok(quiet.slowestMs <= 3 * (roundTripMs + WRITE_DELAY_MS), `${quiet.slowestMs} ms`);
   });
 
+test('AD4 a long calm does not let a later burst fill a thin link', () => {
+  const log = new ModelledLog({ syncMs: () => 1, writesAMs: 1 });
+  const quiet = log.quiet();
+  for (let clients = 0; clients < 50; clients++) log.quiet();
+  log.run(10_000);
+  log.busy(20_000);
+  log.run(5_000);
+  assert.ok(quiet.slowestMs <= WINDOW_WEIGHT_USUAL / OPERATION_WEIGHT, `${quiet.slowestMs} ms`);
+});
+
 test('AD4 an owner gets half of a window, and a newcomer finds room', () => {
   const world = new SteppedAdmission();
   const [first, second]: [Work[], Work[]] = [[], []];
-  for (let count = 0; count < 20; count++) write(world.begin('a'), WINDOW_WEIGHT_MAX / 16, first);
-  for (let count = 0; count < 20; count++) write(world.begin('b'), WINDOW_WEIGHT_MAX / 16, second);
+  for (let count = 0; count < 20; count++) write(world.begin('a'), WINDOW_WEIGHT_USUAL / 16, first);
+  for (let count = 0; count < 20; count++) write(world.begin('b'), WINDOW_WEIGHT_USUAL / 16, second);
   assert.deepEqual([first.length, second.length], [8, 4]);
 });
 

@@ -61,6 +61,8 @@ export const OPERATION_WEIGHT = 1024;
 /** Writes wait while their window is full. Its size stays within these bounds. An owner with less than the lower bound never waits. */
 export const WINDOW_WEIGHT_MIN = 16 * 1024;
 export const WINDOW_WEIGHT_MAX = 16 * 1024 * 1024;
+/** A window begins with this size, and returns to it when its writes are no longer late. */
+export const WINDOW_WEIGHT_USUAL = 1024 * 1024;
 /** A window shrinks while its queue delays most writes by more than this. */
 export const WRITE_DELAY_MS = 100;
 /** What a waiting request takes in memory besides its message. */

@@ -2,13 +2,13 @@
  * Limits the writes that are under way. A log has one order for all clients, so each write delays the later writes by the time that
  * the members need to send, store and apply it.
  *
- * A window starts at its full size, and shrinks only while most of its writes are late. So a slow sync now and then costs nobody
+ * A window grows with its use, and shrinks only while most of its writes are late. So a slow sync now and then costs nobody
  * anything, but a thin link or a busy follower does not collect a long queue.
  */
 
 import { assert } from '@synod/consensus';
 import type { RequestLane } from './lanes.ts';
-import { WINDOW_WEIGHT_MAX, WINDOW_WEIGHT_MIN, WRITE_DELAY_MS } from './limits.ts';
+import { WINDOW_WEIGHT_MAX, WINDOW_WEIGHT_MIN, WINDOW_WEIGHT_USUAL, WRITE_DELAY_MS } from './limits.ts';
 import type { TurnClock } from './turns.ts';
 
 export class WriteWindows {
@@ -61,7 +61,7 @@ class WriteWindow {
   /** Of all writes under way. */
   weight = 0;
   waitingCount = 0;
-  private size = WINDOW_WEIGHT_MAX;
+  private size = WINDOW_WEIGHT_USUAL;
   /** What a write takes without a queue before it. */
   private baseMs = 0;
   /** The owners that have a write. */
@@ -169,9 +169,12 @@ class WriteWindow {
   private resize({ weight, sinceMs, hadNoQueue }: WindowedWrite): void {
     const tookMs = this.clock.nowMs() - sinceMs;
     const wasAlone = hadNoQueue && this.weight - weight < WINDOW_WEIGHT_MIN;
+    this.baseMs ||= tookMs;
     if (wasAlone || this.size === WINDOW_WEIGHT_MIN) this.baseMs = (this.baseMs + tookMs) / 2;
     // A write may have to wait for the sync before its own.
     const allowedMs = 2 * this.baseMs + WRITE_DELAY_MS;
+    // A window that is hardly used says nothing about how much more the members could take.
+    if (tookMs <= allowedMs && this.size >= Math.max(WINDOW_WEIGHT_USUAL, 4 * this.weight)) return;
     const resized = this.size + weight * Math.min(1, allowedMs / tookMs - 1);
     this.size = Math.min(Math.max(resized, WINDOW_WEIGHT_MIN), WINDOW_WEIGHT_MAX);
   }
