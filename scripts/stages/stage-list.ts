@@ -14,10 +14,11 @@ const NEMESIS = 'npm run nemesis -- --seed 1';
 const SQLITE_DRILL = 'npm run drill:sqlite --';
 const CHART_DRILL = 'npm run drill -- --chart';
 const WITH_TWO_POSTGRES = `SYNOD_POSTGRES_BIN=${TWO_POSTGRES} `;
+const POSTGRES_UPGRADE = `${WITH_TWO_POSTGRES}${INTEROP} interop/postgres/upgrade.test.ts`;
 const PROTOCOLS = ['raft', 'paxos'];
 const TARGETS = { raft: 'synod', paxos: 'synod-paxos' };
-/** These long files try crashes, hung disks, backups and recovery, where a fault loses data. */
-const LONG_FILES_OF_CI = ['crash-images/', 'hung-disk', 'backup/', 'recovery/'];
+/** These long files try crashes, hung disks, backups, recovery and secrets, where a fault loses or exposes data. */
+const LONG_FILES_OF_CI = ['crash-images/', 'hung-disk', 'backup/', 'recovery/', 'managed/secrets'];
 /**
  * CI runs the searches of the other packages, and the simulator's hunt for the engine's planted bugs.
  * It leaves out the simulator's other searches, since `npm test` runs new seeds of every world.
@@ -29,6 +30,7 @@ const steps = (...commands: string[]): Step[] => commands.map((command) => ({ co
 
 const CHECK: Stage = { name: 'check', steps: steps('npm run check') };
 const QUICK: Stage = { name: 'quick', steps: steps('npm test') };
+const COST: Stage = { name: 'cost', steps: steps('npm run cost') };
 const clusters = (flags = '', longFiles: readonly string[] = []): Stage => ({
   name: 'clusters',
   installs: [INSTALL_TOOLS],
@@ -43,6 +45,7 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
   ci: [
     CHECK,
     QUICK,
+    COST,
     {
       name: 'searches',
       isBackground: true,
@@ -66,13 +69,25 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
     },
     {
       name: 'drills',
-      installs: [INSTALL_TOOLS],
-      steps: steps('npm run drill -- --short --consensus raft'),
+      installs: [`${INSTALL_TOOLS} --two-postgres`],
+      stepsAtOnce: 2,
+      steps: [
+        ...steps(
+          'npm run drill -- --short --consensus raft',
+          'npm run drill -- managed-lose-all --consensus paxos',
+          'npm run drill -- fill-disk --consensus raft',
+          `SYNOD_INTEROP_TARGET=${TARGETS.paxos} ${POSTGRES_UPGRADE}`,
+        ),
+        // `--short` would skip most tests of these suites.
+        ...suites
+          .filter(({ name }) => /^postgres-(rewind|transfer|undo)$/.test(name))
+          .map((suite) => suiteStep(suite, TARGETS[protocolOf(suite.name)])),
+      ],
     },
     {
       name: 'package',
       isBackground: true,
-      steps: steps('node --test --test-skip-pattern=git.URL scripts/package.test.ts'),
+      steps: steps('SYNOD_NODE_VERSIONS= npm run test:package'),
     },
     {
       name: 'nemesis',
@@ -86,6 +101,7 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
   all: [
     CHECK,
     QUICK,
+    COST,
     {
       name: 'searches',
       isBackground: true,
@@ -128,7 +144,7 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
         ...Object.keys(DRILLS).map(
           (name) => `${name === 'postgres-upgrade' ? WITH_TWO_POSTGRES : ''}npm run drill -- ${name}`,
         ),
-        `${WITH_TWO_POSTGRES}${INTEROP} interop/postgres/upgrade.test.ts`,
+        POSTGRES_UPGRADE,
       ),
     },
     {

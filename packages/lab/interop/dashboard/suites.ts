@@ -8,5 +8,5 @@ export const SUITES: SuiteFolder = {
     installChromium();
     installNpmClients('node-zookeeper-client');
   },
-  suites: { application: { name: 'dashboard-application' } },
+  suites: { dashboard: { isSample: true }, application: { name: 'dashboard-application' } },
 };
