@@ -98,15 +98,15 @@ export class Batches implements ModuleState<BatchCommand, BatchResult> {
     return this.keyspace;
   }
 
-  /** Tells which keys a caller may read, or why the caller may read none. */
-  readerOf(caller: Caller | undefined): Refusal | ((key: Key) => boolean) {
+  /** Tells whether a caller may read a key, or all keys from it up to `to`. Or tells why the caller may read none. */
+  readerOf(caller: Caller | undefined): Refusal | ((from: Key, to?: Key) => boolean) {
     if (!this.auth.isEnabled) return () => true;
     const { rights } = this.auth;
-    const refusalToRead = (key: Key): Refusal | undefined =>
-      rights.refusalOfSpan(caller, { from: key, to: undefined }, 'read');
+    const refusalToRead = (from: Key, to?: Key): Refusal | undefined =>
+      rights.refusalOfSpan(caller, { from, to }, 'read');
     const refusal = rights.refusalOfUser(caller) ?? refusalToRead(FIRST_KEY);
     if (refusal !== undefined && refusal.code !== 'permissionDenied') return refusal;
-    return (key) => refusalToRead(key) === undefined;
+    return (from, to) => refusalToRead(from, to) === undefined;
   }
 
   refusal(caller: Caller | undefined, { operations, catalogue = [] }: BatchCommand): Refusal | undefined {

@@ -96,6 +96,10 @@ export class KeyEntry {
     return this.version > 0;
   }
 
+  wasAliveAt(revision: number): boolean {
+    return (this.changeAt(revision)?.version ?? 0) > 0;
+  }
+
   /** Whether compaction may find something to remove here. */
   get hasHistory(): boolean {
     return this.pastLength > 0 || this.version === 0;

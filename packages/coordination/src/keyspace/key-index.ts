@@ -1,36 +1,31 @@
 /**
- * All keys in memory, outside the JavaScript heap: a sorted array of sorted blocks with the addresses of their entries. Each block
- * counts its existing keys, so that counting a span need not visit every key.
+ * All keys in memory, outside the JavaScript heap: a tree of sorted blocks with the addresses of their entries. A read enters only
+ * the nodes whose sums do not answer it.
  *
  * A cache by hash finds most single keys without a search. Keys with one hash displace each other, so they only cost the search.
  *
  * `deleteAll` and `deleteEach` only mark blocks. The entries of a marked block get their tombstones before the next one of them is read.
  */
 import { assert } from '@synod/consensus';
-import { ALL_AFTER, type Key, type KeySpan } from '../state/values.ts';
+import type { Key, KeySpan } from '../state/values.ts';
+import {
+  BLOCK_ENTRIES_MAX,
+  Block,
+  type BlockDeletion,
+  type BlockPart,
+  BlockTree,
+  childrenIn,
+  endOf,
+  liesWithin,
+  type TreeNode,
+} from './block-tree.ts';
 import { type CellAddress, Cells, NO_ADDRESS } from './cells.ts';
 import { type ChangePlace, compareWithEntry, KeyEntry } from './key-entry.ts';
 import { PackedKey } from './packed-key.ts';
 
-const BLOCK_ENTRIES_MAX = 128;
 const CACHE_SLOTS_A_KEY_MIN = 2;
-
-class Block {
-  /** The first `size` are in use, in key order. */
-  readonly addresses = new Uint32Array(BLOCK_ENTRIES_MAX);
-  size = 0;
-  /** How many of the keys exist now. */
-  live = 0;
-  /** Keys that `live` no longer counts, and whose entries do not know that yet. */
-  deletion: BlockDeletion | undefined = undefined;
-}
-
-interface BlockDeletion extends BlockPart {
-  readonly revision: number;
-  readonly firstSub: number;
-  /** Undefined: all keys of the part. */
-  readonly keys?: readonly Key[];
-}
+/** As a revision: after all changes. */
+const LATEST = Number.POSITIVE_INFINITY;
 
 /** A span that is not a single key. */
 export type WideSpan = KeySpan & { readonly to: Key };
@@ -43,23 +38,22 @@ export interface DeletedRun {
 
 /** Where a key is, or would be inserted. */
 interface IndexPlace {
-  readonly block: number;
+  readonly block: Block;
   readonly position: number;
 }
 
-/** The entries of a block from `from` to before `to`. */
-interface BlockPart {
-  readonly block: Block;
-  readonly from: number;
-  readonly to: number;
+/** A count of the keys of a span, or of its first part. */
+export interface KeyCount {
+  count: number;
+  /** The entries that the sums of the tree did not save. */
+  examined: number;
+  /** The first key that is not counted. Undefined: all are. */
+  next: Key | undefined;
 }
 
 export class KeyIndex {
   private readonly cells = new Cells();
-  /** In key order. Only the first may be empty. */
-  private readonly blocks = [new Block()];
-  /** Block n + 1 has the keys from `bounds[n]` on. */
-  private readonly bounds: Key[] = [];
+  private readonly tree = new BlockTree();
   /** Its length is a power of two. */
   private cache = new Uint32Array(16);
   /** The key that was looked for last, and its place if that is known. A write first reads its key. */
@@ -73,16 +67,19 @@ export class KeyIndex {
   withHistoryCount = 0;
   /** Entries, including those of deleted keys. */
   size = 0;
+
   /** Keys that exist now. */
-  liveCount = 0;
+  get liveCount(): number {
+    return this.tree.root.live;
+  }
 
   get(key: Key): KeyEntry | undefined {
-    if (this.markedCount > 0) this.settle(this.blocks[this.placeOf(key).block]!);
+    if (this.markedCount > 0) this.settle(this.placeOf(key).block);
     const slot = this.cacheSlotOf(key);
     let address = this.cache[slot]!;
     if (address === NO_ADDRESS || this.compare(address) !== 0) {
       const { block, position } = this.placeOf(key);
-      const { addresses, size } = this.blocks[block]!;
+      const { addresses, size } = block;
       if (position === size || this.compare(addresses[position]!) !== 0) return undefined;
       address = addresses[position]!;
       this.cache[slot] = address;
@@ -98,8 +95,7 @@ export class KeyIndex {
     const entry = known ?? KeyEntry.create(this.cells, this.sought);
     entry.setLastChange(revision, sub, version, createRevision);
     if (known === undefined && entry.hasHistory) this.queueForCompaction(entry);
-    this.liveCount += births;
-    if (births !== 0) this.blocks[this.placeOf(key).block]!.live += births;
+    (this.soughtPlace?.block ?? this.tree.blockOf(key)).noteChange(revision, births);
     if (known === undefined) this.insert(key, entry.address);
   }
 
@@ -107,13 +103,12 @@ export class KeyIndex {
   deleteAll({ from, to }: WideSpan, revision: number, firstSub: number): DeletedRun[] {
     const runs: DeletedRun[] = [];
     let sub = firstSub;
-    for (const part of this.partsOf(from, to)) {
-      const { at } = part;
-      const count = this.liveIn(part);
+    for (const part of this.partsOf({ from, to }, (node) => node.live > 0)) {
+      const count = this.liveIn(part, LATEST);
       if (count === 0) continue;
       this.mark({ ...part, revision, firstSub: sub }, count);
       sub += count;
-      runs.push({ from: part.from === 0 && at > 0 ? this.bounds[at - 1]! : from, count });
+      runs.push({ from: part.block.from > from ? part.block.from : from, count });
     }
     return runs;
   }
@@ -122,8 +117,8 @@ export class KeyIndex {
   deleteEach(sorted: readonly Key[], revision: number, firstSub: number): DeletedRun[] {
     const runs: DeletedRun[] = [];
     for (let start = 0, end = 0; start < sorted.length; start = end) {
-      const { block: at, position } = this.placeOf(sorted[start]!);
-      const [block, bound] = [this.blocks[at]!, this.bounds[at]];
+      const { block, position } = this.placeOf(sorted[start]!);
+      const bound = endOf(block);
       while (end < sorted.length && (bound === undefined || sorted[end]! < bound)) end++;
       const keys = sorted.slice(start, end);
       this.mark(
@@ -149,56 +144,108 @@ export class KeyIndex {
 
   /** The entries of a span in key order, including those of deleted keys. No key may be added or compacted meanwhile. */
   entries(span: KeySpan): Generator<KeyEntry> {
-    return this.scan(span, true);
+    return this.scan(span, () => true);
   }
 
-  /** As `entries`, without deleted keys. Skips blocks in which no key exists. */
-  liveEntries(span: KeySpan): Generator<KeyEntry> {
-    return this.scan(span, false);
+  /** As `entries`, without the nodes in which no key existed at a revision. Some of the other keys may not have existed either. */
+  entriesAt(span: KeySpan, revision: number): Generator<KeyEntry> {
+    return this.scan(span, (node) => node.liveAt(revision) !== 0);
   }
 
-  /** How many keys of a span exist now. Visits each block, but only the entries of the first and the last one. */
-  countLive({ from, to }: KeySpan): number {
-    if (to === undefined) return this.get(from)?.isAlive ? 1 : 0;
-    let count = 0;
-    for (const part of this.partsOf(from, to)) count += this.liveIn(part);
-    return count;
+  /** As `entries`, without deleted keys. */
+  *liveEntries(span: KeySpan): Generator<KeyEntry> {
+    for (const entry of this.entriesAt(span, LATEST)) if (entry.isAlive) yield entry;
   }
 
-  private *scan(span: KeySpan, withDeleted: boolean): Generator<KeyEntry> {
-    if (span.to === undefined) {
-      const entry = this.get(span.from);
-      if (entry !== undefined && (withDeleted || entry.isAlive)) yield entry;
+  /** How many keys of a span exist now. Examines only the entries of the first and the last block. */
+  countLive(span: KeySpan): number {
+    return this.countAt(span, LATEST, Number.POSITIVE_INFINITY).count;
+  }
+
+  /**
+   * How many keys of a span existed at a revision that is not compacted. Also examines the blocks in which keys were created or deleted
+   * since, but only once for a series of counts at one revision. Stops before such a block once it has examined `entriesMax`.
+   */
+  countAt({ from, to }: KeySpan, revision: number, entriesMax: number): KeyCount {
+    if (to === undefined)
+      return { count: Number(this.get(from)?.wasAliveAt(revision) === true), examined: 1, next: undefined };
+    const found: KeyCount = { count: 0, examined: 0, next: undefined };
+    const visit = (node: TreeNode, isWhole: boolean): void => {
+      const known = isWhole ? node.liveAt(revision) : undefined;
+      const before = found.count;
+      if (known !== undefined) found.count += known;
+      else if (!(node instanceof Block)) {
+        for (const child of childrenIn(node, from, to))
+          if (found.next === undefined) visit(child, isWhole || liesWithin(child, from, to));
+      } else if (isWhole && found.examined >= entriesMax) found.next = node.from;
+      else {
+        const part = this.partOf(node, { from, to });
+        found.count += this.liveIn(part, revision);
+        found.examined += part.to - part.from;
+      }
+      if (!isWhole || known !== undefined || found.next !== undefined) return;
+      node.countedRevision = revision;
+      node.counted = found.count - before;
+    };
+    visit(this.tree.root, false);
+    return found;
+  }
+
+  /**
+   * The revision of the last change in a span. 0: it has no key, and its deletions are compacted. A result below `compactRevision`
+   * may be that of a compacted deletion.
+   */
+  lastChange({ from, to }: KeySpan, compactRevision: number): number {
+    let last = 0;
+    const include = (isAlive: boolean, revision: number): void => {
+      if (isAlive || revision >= compactRevision) last = Math.max(last, revision);
+    };
+    const enters = (node: TreeNode): boolean => {
+      if (to === undefined || !liesWithin(node, from, to)) return true;
+      include(node.live > 0, node.lastChange);
+      return false;
+    };
+    for (const entry of this.scan({ from, to }, enters)) include(entry.isAlive, entry.revision);
+    return last;
+  }
+
+  private *scan({ from, to }: KeySpan, enters: (node: TreeNode) => boolean): Generator<KeyEntry> {
+    if (to === undefined) {
+      const entry = this.get(from);
+      if (entry !== undefined) yield entry;
       return;
     }
-    for (const { block, from, to } of this.partsOf(span.from, span.to))
-      for (let position = from; position < to && (withDeleted || block.live > 0); position++) {
-        this.settle(block);
-        const entry = this.entryAt(block.addresses[position]!);
-        if (withDeleted || entry.isAlive) yield entry;
+    for (const part of this.partsOf({ from, to }, enters))
+      for (let position = part.from; position < part.to; position++) {
+        this.settle(part.block);
+        yield this.entryAt(part.block.addresses[position]!);
       }
   }
 
-  private *partsOf(from: Key, to: Key): Generator<BlockPart & { readonly at: number }> {
-    const first = this.placeOf(from);
-    const end = to === ALL_AFTER ? undefined : this.placeOf(to);
-    for (let at = first.block; at <= (end?.block ?? this.blocks.length - 1); at++) {
-      const block = this.blocks[at]!;
-      yield {
-        block,
-        at,
-        from: at === first.block ? first.position : 0,
-        to: at === end?.block ? end.position : block.size,
-      };
-    }
+  private *partsOf(
+    span: WideSpan,
+    enters: (node: TreeNode) => boolean,
+    node = this.tree.root,
+  ): Generator<BlockPart> {
+    if (!enters(node)) return;
+    if (node instanceof Block) yield this.partOf(node, span);
+    else for (const child of childrenIn(node, span.from, span.to)) yield* this.partsOf(span, enters, child);
   }
 
-  private liveIn({ block, from, to }: BlockPart): number {
-    if (to - from === block.size) return block.live;
+  private partOf(block: Block, { from, to }: WideSpan): BlockPart {
+    const first = from <= block.from ? 0 : this.positionIn(block, from);
+    const end = liesWithin(block, block.from, to) ? block.size : this.positionIn(block, to);
+    return { block, from: first, to: Math.max(first, end) };
+  }
+
+  private liveIn({ block, from, to }: BlockPart, revision: number): number {
+    const known = block.liveAt(revision);
+    if (known === 0 || (known !== undefined && to - from === block.size)) return known;
+    if (known === block.size) return to - from;
     this.settle(block);
     let count = 0;
     for (let position = from; position < to; position++)
-      if (this.entryAt(block.addresses[position]!).isAlive) count++;
+      if (this.entryAt(block.addresses[position]!).wasAliveAt(revision)) count++;
     return count;
   }
 
@@ -206,8 +253,7 @@ export class KeyIndex {
     const { block } = deletion;
     this.settle(block);
     block.deletion = deletion;
-    block.live -= count;
-    this.liveCount -= count;
+    block.noteChange(deletion.revision, -count);
     this.markedCount++;
   }
 
@@ -238,34 +284,35 @@ export class KeyIndex {
   }
 
   private insert(key: Key, address: CellAddress): void {
-    const { block: at, position } = this.placeOf(key);
-    const block = this.blocks[at]!;
+    const { block, position } = this.placeOf(key);
     block.addresses.copyWithin(position + 1, position, block.size++);
     block.addresses[position] = address;
     this.soughtPlace = undefined;
     if (CACHE_SLOTS_A_KEY_MIN * ++this.size > this.cache.length)
       this.cache = new Uint32Array(2 * this.cache.length);
-    if (block.size < BLOCK_ENTRIES_MAX) return;
-    const from = block.size >>> 1;
-    const upper = new Block();
-    upper.addresses.set(block.addresses.subarray(from));
-    upper.size = block.size - from;
-    upper.live = this.liveIn({ block, from, to: block.size });
-    block.size = from;
-    block.live -= upper.live;
-    this.blocks.splice(at + 1, 0, upper);
-    this.bounds.splice(at, 0, this.entryAt(upper.addresses[0]!).key);
+    if (block.size === BLOCK_ENTRIES_MAX) this.split(block);
+  }
+
+  private split(lower: Block): void {
+    const half = lower.size >>> 1;
+    const upper = new Block(this.entryAt(lower.addresses[half]!).key);
+    upper.addresses.set(lower.addresses.subarray(half));
+    for (const block of [lower, upper]) {
+      block.size = half;
+      block.clear(lower.lastTurnover);
+      for (let position = 0; position < half; position++) {
+        const entry = this.entryAt(block.addresses[position]!);
+        block.include(Number(entry.isAlive), entry.revision);
+      }
+    }
+    this.tree.addAfter(lower, upper);
   }
 
   /** Removes the entry of a deleted key without a past. */
   private remove({ key, address }: KeyEntry): void {
-    const { block: at, position } = this.placeOf(key);
-    const block = this.blocks[at]!;
+    const { block, position } = this.placeOf(key);
     block.addresses.copyWithin(position, position + 1, block.size--);
-    if (block.size === 0 && at > 0) {
-      this.blocks.splice(at, 1);
-      this.bounds.splice(at - 1, 1);
-    }
+    if (block.size === 0) this.tree.remove(block);
     this.soughtPlace = undefined;
     this.cache[this.cacheSlotOf(key)] = NO_ADDRESS;
     this.cells.free(address);
@@ -286,26 +333,22 @@ export class KeyIndex {
 
   private placeOf(key: Key): IndexPlace {
     this.seek(key);
-    this.soughtPlace ??= this.search(key);
+    if (this.soughtPlace !== undefined) return this.soughtPlace;
+    const block = this.tree.blockOf(key);
+    this.soughtPlace = { block, position: this.positionIn(block, key) };
     return this.soughtPlace;
   }
 
-  /** `key` is the sought one. */
-  private search(key: Key): IndexPlace {
-    let block = 0;
-    for (let end = this.bounds.length; block < end; ) {
-      const middle = (block + end) >>> 1;
-      if (this.bounds[middle]! <= key) block = middle + 1;
-      else end = middle;
-    }
-    const { addresses, size } = this.blocks[block]!;
+  /** Where a key is in a block, or would be inserted. */
+  private positionIn({ addresses, size }: Block, key: Key): number {
+    this.seek(key);
     let position = 0;
     for (let end = size; position < end; ) {
       const middle = (position + end) >>> 1;
       if (this.compare(addresses[middle]!) > 0) position = middle + 1;
       else end = middle;
     }
-    return { block, position };
+    return position;
   }
 
   private compare(address: CellAddress): number {

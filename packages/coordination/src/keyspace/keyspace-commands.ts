@@ -82,7 +82,8 @@ export interface PageQuery {
   readonly keysMax: number;
   /** The page has `keys` instead of `records`, so no row is read. */
   readonly skipsRecords?: boolean;
-  readonly wantsCount?: boolean;
+  /** The page has only a `count`. */
+  readonly countOnly?: boolean;
 }
 
 /** A read of a range. It has no optional fields, so that protocols state their defaults. */
@@ -142,10 +143,8 @@ export interface PageResult {
   readonly revision: Revision;
   readonly records: readonly KeyRecord[];
   readonly keys?: readonly Key[];
-  /** The keys in the whole span, if the query wants that and they need not be counted one by one. */
-  readonly count?: number | undefined;
-  /** The revision of the last change in the page. Knows deletions until they are compacted. 0: nothing is known. */
-  readonly lastChange?: number;
+  /** The keys before `next`, if the query only counts. */
+  readonly count?: number;
   /** The first key of the next page. Undefined: this was the last page. */
   readonly next: Key | undefined;
 }

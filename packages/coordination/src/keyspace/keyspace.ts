@@ -144,12 +144,9 @@ export class Keyspace implements ModuleState<KeyspaceCommand, KeyspaceResult> {
     }
   }
 
-  /** The revision of the last change in a span. Knows deletions until they are compacted. 0: nothing is known. */
+  /** The revision of the last change in a span, as `recordsOf`. Knows deletions at least until they are compacted. 0: nothing is known. */
   lastChangeOf(span: KeySpan): number {
-    let last = 0;
-    for (const entry of this.store.index.entries(span))
-      if (entry.revision > last && !entry.isGone(this.store.compactRevision)) last = entry.revision;
-    return last;
+    return this.store.index.lastChange(span, this.store.compactRevision);
   }
 
   /** Counts for metrics. */

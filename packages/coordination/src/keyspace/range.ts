@@ -1,7 +1,8 @@
 /**
  * Reads of ranges, with all options of etcd. The steps are in etcd's order: find the keys, filter by revision, sort,
  * then limit. `count` is the number of keys found, before the filters.
- */ import { type Order, sortedInSteps } from '../order/sorting.ts';
+ */
+import { type Order, sortedInSteps } from '../order/sorting.ts';
 import { type ApplyMeter, UNMETERED } from '../state/apply-meter.ts';
 import type { FailureOf, Key, KeyRecord, Revision } from '../state/values.ts';
 import type { KeyEntry } from './key-entry.ts';
@@ -56,10 +57,11 @@ class RangeReading {
   private readonly isFiltered: boolean;
   /** One record more than the limit tells whether there are more. A query that sorts or filters has to read all of them. */
   private readonly readMax: number;
-  /** The index knows the count of the current revision only. For earlier ones every key has to be examined. */
-  private readonly knownCount: number | undefined;
   private readonly entries: Iterator<KeyEntry>;
-  private seen = 0;
+  /** The keys that were found or counted. */
+  private count = 0;
+  /** Once there are enough records: the first key that is not counted yet. */
+  private uncounted: Key | undefined;
 
   constructor(store: KeyspaceStore, query: RangeQuery, current: Revision) {
     const { span, limit, sort, countOnly } = query;
@@ -69,32 +71,35 @@ class RangeReading {
     this.atRevision = query.revision > 0 ? query.revision : current;
     this.isFiltered = hasBounds(query);
     this.readMax = limit > 0 && sort === undefined && !this.isFiltered ? limit + 1 : Number.POSITIVE_INFINITY;
-    // While an entry is partly applied, the index is ahead of the current revision.
-    const isLatest = this.atRevision >= store.indexRevision;
-    this.knownCount = isLatest ? store.index.countLive(span) : undefined;
-    if (isLatest && countOnly) this.entries = NO_ENTRIES;
-    else this.entries = isLatest ? store.index.liveEntries(span) : store.index.entries(span);
+    this.uncounted = countOnly ? span.from : undefined;
+    this.entries = store.index.entriesAt(span, this.atRevision);
   }
 
   /** Reads until the work of a turn is done. @returns whether everything is read */
   read(meter: ApplyMeter): boolean {
     const { store, query, atRevision } = this;
-    while (this.knownCount === undefined || !this.hasEnough) {
-      const next = this.entries.next();
-      if (next.done === true) return true;
-      const place = next.value.changeAt(atRevision);
-      let bytes = 0;
-      if (place !== undefined && place.version > 0) {
-        this.seen++;
-        const record = this.hasEnough ? undefined : store.row(place);
-        if (record !== undefined) {
-          bytes = record.value.length;
-          if (!this.isFiltered || isWithinBounds(record, query)) this.records.push(record);
-        }
+    while (this.uncounted === undefined) {
+      const { done, value: entry } = this.entries.next();
+      if (done === true) return true;
+      if (this.records.length >= this.readMax) {
+        this.uncounted = entry.key;
+        break;
       }
-      if (meter.spend(1, bytes)) return false;
+      const place = entry.changeAt(atRevision);
+      const record = place !== undefined && place.version > 0 ? store.row(place) : undefined;
+      if (record !== undefined) {
+        this.count++;
+        if (!this.isFiltered || isWithinBounds(record, query)) this.records.push(record);
+      }
+      if (meter.spend(1, record?.value.length)) return false;
     }
-    return true;
+    const rest = { from: this.uncounted, to: query.span.to };
+    const { count, examined, next } = store.index.countAt(rest, atRevision, meter.limits.keysATurn);
+    this.count += count;
+    this.uncounted = next;
+    // A count of the latest revision examines two blocks at most.
+    if (atRevision < store.indexRevision) meter.spend(examined);
+    return next === undefined;
   }
 
   /** `sorted`: the records in the order that the query wants. */
@@ -103,15 +108,9 @@ class RangeReading {
     const more = limit > 0 && sorted.length > limit;
     const shown = more ? sorted.slice(0, limit) : sorted;
     const records = keysOnly ? shown.map(withoutValue) : shown;
-    return { kind: 'range', revision: this.current, records, more, count: this.knownCount ?? this.seen };
-  }
-
-  private get hasEnough(): boolean {
-    return this.query.countOnly || this.records.length >= this.readMax;
+    return { kind: 'range', revision: this.current, records, more, count: this.count };
   }
 }
-
-const NO_ENTRIES: Iterator<KeyEntry> = { next: () => ({ done: true, value: undefined }) };
 
 /** Why a revision cannot be read. Undefined: it can. */
 export function rangeFailure(
@@ -199,10 +198,7 @@ export function recordAt(
   return place === undefined || place.version === 0 ? undefined : store.row(place);
 }
 
-/**
- * Reads one page of a range, in key order, and tells where the next one begins. It does not count all keys, because
- * that would visit every key again for each page.
- */
+/** Reads or counts one page of a range, in key order, and tells where the next one begins. */
 export function rangePage(
   store: KeyspaceStore,
   query: PageQuery,
@@ -211,30 +207,28 @@ export function rangePage(
   const failure = rangeFailure(store, query.revision, current);
   if (failure !== undefined) return failure;
   const atRevision = query.revision > 0 ? query.revision : current;
+  if (query.countOnly) {
+    const { count, next } = store.index.countAt(query.span, atRevision, query.keysMax);
+    return { kind: 'page', revision: current, records: [], count, next };
+  }
   const records: KeyRecord[] = [];
   const keys: Key[] = [];
   let bytes = 0;
   let looked = 0;
-  let lastChange = 0;
   let next: Key | undefined;
-  for (const entry of store.index.entries(query.span)) {
+  for (const entry of store.index.entriesAt(query.span, atRevision)) {
     if (records.length >= query.recordsMax || bytes >= query.bytesMax || looked >= query.keysMax) {
       next = entry.key;
       break;
     }
     looked++;
     const place = entry.changeAt(atRevision);
-    if (place === undefined) continue;
-    if (place.version > 0 || place.revision >= store.compactRevision)
-      lastChange = Math.max(lastChange, place.revision);
-    if (place.version === 0) continue;
+    if (place === undefined || place.version === 0) continue;
     if (query.skipsRecords) keys.push(entry.key);
     const record = query.skipsRecords ? undefined : store.row(place);
     if (record === undefined) continue;
     records.push(record);
     bytes += record.key.length + record.value.length;
   }
-  const knowsCount = query.wantsCount === true && atRevision >= store.indexRevision;
-  const count = knowsCount ? store.index.countLive(query.span) : undefined;
-  return { kind: 'page', revision: current, records, keys, count, lastChange, next };
+  return { kind: 'page', revision: current, records, keys, next };
 }

@@ -77,10 +77,9 @@ export class PageReader {
   /** Yields between pages. @throws PageFailure */
   *count(span: KeySpan): Generator<undefined, number> {
     let found = 0;
-    for (const { count, keys = [], next } of this.all(span, { skipsRecords: true, wantsCount: true })) {
-      found += count ?? keys.length;
-      if (count !== undefined || next === undefined) break;
-      yield;
+    for (const { count = 0, next } of this.all(span, { countOnly: true })) {
+      found += count;
+      if (next !== undefined) yield;
     }
     return found;
   }
@@ -94,12 +93,8 @@ export function pagesOfMember(service: Pick<CoordinationService, 'page'>): PageS
 /** Whether a span has too many keys to read in one go. False if it cannot be read at all. */
 export function isLongSpan(service: Pick<CoordinationService, 'page'>, span: KeySpan): boolean {
   try {
-    const { count, next } = new PageReader(pagesOfMember(service), 0, 1).page(span, {
-      skipsRecords: true,
-      wantsCount: true,
-      keysMax: 1,
-    });
-    return count === undefined ? next !== undefined : count > RANGE_PIECE_RECORDS_MAX;
+    const { count = 0, next } = new PageReader(pagesOfMember(service), 0, 1).page(span, { countOnly: true });
+    return next !== undefined || count > RANGE_PIECE_RECORDS_MAX;
   } catch (error) {
     if (error instanceof PageFailure) return false;
     throw error;
@@ -126,16 +121,13 @@ export function* rangeSteps(
   if (countOnly) return { records: [], more: false, count: yield* pages.count(span) };
   if (sort !== undefined || hasBounds(query)) return yield* sortedSteps(pages, query, shown);
   let found = 0;
-  let known: number | undefined;
   for (let { from } = span; ; ) {
     const recordsMax = Math.min(RANGE_PIECE_RECORDS_MAX, limit - found);
-    const wantsCount = query.limit > 0 && from === span.from;
-    const { records, next, count } = pages.page({ from, to: span.to }, { recordsMax, wantsCount });
+    const { records, next } = pages.page({ from, to: span.to }, { recordsMax });
     found += records.length;
-    known ??= count;
     if (next === undefined) return { records: shown(records), more: false, count: found };
     if (found === limit) {
-      const all = known ?? found + (yield* pages.count({ from: next, to: span.to }));
+      const all = found + (yield* pages.count({ from: next, to: span.to }));
       return { records: shown(records), more: all > found, count: all };
     }
     yield shown(records);

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { BLOCK_ENTRIES_MAX } from '../../../src/keyspace/block-tree.ts';
 import { KeyIndex } from '../../../src/keyspace/key-index.ts';
 import { ALL_AFTER, type Key, type KeySpan, key } from '../../../src/state/values.ts';
 
@@ -95,6 +96,75 @@ test('counts of spans are right after deletions and new puts', () => {
   );
   assert.equal(index.countLive(first), index.liveCount);
 });
+
+test('counts, entries and last changes of every revision are those of a plain list of changes', () => {
+  const at = fc.nat({ max: KEYS });
+  const kind = fc.constantFrom('put', 'put', 'delete', 'deleteAll', 'deleteEach', 'compact');
+  const step = fc.record({ kind, from: at, length: at, stride: fc.constantFrom(1, 1, 3, 200) });
+  const read = fc.record({
+    from: at,
+    to: fc.option(at),
+    back: fc.nat(4),
+    entriesMax: fc.constantFrom(1, 300),
+  });
+  const rounds = fc.array(fc.tuple(step, fc.array(read, { minLength: 4 })), { minLength: 25, maxLength: 25 });
+  const keys = expected(() => false);
+  fc.assert(
+    fc.property(rounds, (rounds) => {
+      const index = new KeyIndex();
+      /** By revision: the keys that existed. */
+      const states = [new Set<Key>()];
+      const changedAt = new Map<Key, number>();
+      let compacted = 0;
+      for (const [{ kind, from, length, stride }, reads] of rounds) {
+        const [revision, alive] = [states.length, new Set(states.at(-1))];
+        const chosen = keys
+          .slice(from, from + length)
+          .filter(
+            (name, at) => (kind === 'deleteAll' || at % stride === 0) && (kind === 'put' || alive.has(name)),
+          );
+        if (kind === 'compact') {
+          compacted = Math.max(compacted, revision - 1 - (from % 2));
+          for (const _ of index.entries(first));
+          compact(index, compacted);
+        } else {
+          if (kind === 'deleteAll')
+            index.deleteAll({ from: keyAt(from), to: keyAt(from + length) }, revision, 0);
+          else if (kind === 'deleteEach') index.deleteEach(chosen, revision, 0);
+          else for (const name of chosen) index.change(name, revision, 0, Number(kind === 'put'), 0);
+          for (const name of chosen) {
+            alive[kind === 'put' ? 'add' : 'delete'](name);
+            changedAt.set(name, revision);
+          }
+        }
+        states.push(alive);
+        for (const { from, to, back, entriesMax } of reads) {
+          const span = { from: keyAt(from), to: to === null ? ALL_AFTER : keyAt(to) };
+          const within = keys.slice(from, to ?? KEYS);
+          const past = Math.max(compacted, revision - back);
+          const existed = within.filter((name) => states[past]!.has(name));
+          assert.equal(countInSteps(index, span, past, entriesMax), existed.length);
+          const entries = [...index.entriesAt(span, past)].filter((entry) => entry.wasAliveAt(past));
+          assert.equal(entries.map((entry) => entry.key).join(), existed.join());
+          const known = within.filter((name) => alive.has(name) || (changedAt.get(name) ?? -1) >= compacted);
+          const last = Math.max(0, ...known.map((name) => changedAt.get(name)!));
+          const found = index.lastChange(span, compacted);
+          assert.deepEqual([found > 0, Math.max(found, compacted)], [last > 0, Math.max(last, compacted)]);
+        }
+      }
+    }),
+    { seed: 4, numRuns: 25 },
+  );
+});
+
+function countInSteps(index: KeyIndex, span: KeySpan, revision: number, entriesMax: number): number {
+  const { count, examined, next } = index.countAt(span, revision, entriesMax);
+  assert.ok(examined <= entriesMax + 2 * BLOCK_ENTRIES_MAX);
+  assert.ok(next === undefined || next > span.from, 'every step gets on');
+  return next === undefined
+    ? count
+    : count + countInSteps(index, { ...span, from: next }, revision, entriesMax);
+}
 
 test('an index without keys can be used again', () => {
   const index = filled(1);

@@ -248,3 +248,31 @@ test('bad requests about tokens and policies', LIMIT, async () => {
     assert.match(`${status} ${text}`, answer, `${line} ${JSON.stringify(body)}`);
   }
 });
+
+test('a list of large folders has every name, and tells if one of their keys is hidden', LIMIT, async () => {
+  const folders = ['big/a/', 'big/b/', 'big/é/'];
+  for (const folder of folders)
+    for (const hundred of [1, 2, 3]) {
+      const set = (_: unknown, at: number) => ({
+        KV: { Verb: 'set', Key: `${folder}${100 * hundred + at}` },
+      });
+      await asRoot('PUT /v1/txn', Array.from({ length: 100 }, set));
+    }
+  await asRoot('PUT /v1/kv/big/a0');
+  const all = ['big/a/', 'big/a0', 'big/b/', 'big/é/'];
+  const list = async (token: string) => {
+    const { text, headers, index } = await ask(token, '/v1/kv/big/?keys&separator=/');
+    return { names: JSON.parse(text), isFiltered: 'x-consul-results-filtered-by-acls' in headers, index };
+  };
+  await asRoot('PUT /v1/kv/big/a/399', 'changed');
+  const { index } = await ask(ROOT, '/v1/kv/big/a/399');
+  await asRoot('PUT /v1/kv/other');
+  assert.deepEqual(await list(ROOT), { names: all, isFiltered: false, index });
+  const most = await tokenWith(
+    'most',
+    'key_prefix "big/" { policy = "read" }\nkey "big/b/398" { policy = "deny" }',
+  );
+  assert.deepEqual(await list(most), { names: all, isFiltered: true, index });
+  const one = await tokenWith('one-key', 'key "big/b/398" { policy = "read" }');
+  assert.deepEqual(await list(one), { names: ['big/b/'], isFiltered: true, index });
+});

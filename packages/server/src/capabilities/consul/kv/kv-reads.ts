@@ -18,15 +18,22 @@ import { RECORDS_A_STEP } from '../calls/limits.ts';
 import { type ListSteps, longJson } from '../calls/long-json.ts';
 import { wantsPretty } from '../calls/query-options.ts';
 import { refusalError } from '../calls/refusal-error.ts';
-import type { KvNames } from './kv-names.ts';
+import { endOf, type KvNames } from './kv-names.ts';
 import { kvPair } from './kv-pair.ts';
 
-type Shown = 'records' | 'names' | 'index';
+type Shown = 'records' | 'names';
 
 interface Listing {
   readonly start: string;
   readonly spans: readonly KeySpan[];
   readonly shows: Shown;
+}
+
+/** The state of which a list is made. */
+interface Moment {
+  readonly batches: Batches;
+  readonly pages: PageReader;
+  readonly index: number;
 }
 
 export class KvReads {
@@ -84,12 +91,17 @@ export class KvReads {
   }
 
   /** A blocking read looks only at the index until that has risen. */
-  private async list(call: ConsulCall, start: string, shows: 'records' | 'names'): Promise<ConsulAnswer> {
-    const spans = this.names.below(start);
-    const read = (what: Shown): Promise<IndexedAnswer> => this.listNow(call, { start, spans, shows: what });
-    if (call.options.index === 0) return await this.block(call, spans, () => read(shows));
-    await this.block(call, spans, () => read('index'));
-    return await read(shows);
+  private async list(call: ConsulCall, start: string, shows: Shown): Promise<ConsulAnswer> {
+    const listing = { start, spans: this.names.below(start), shows };
+    const read = (): Promise<IndexedAnswer> => this.listNow(call, listing);
+    if (call.options.index === 0) return await this.block(call, listing.spans, read);
+    await this.block(call, listing.spans, () =>
+      readModule(call.service, batchesModule, false, (batches) => {
+        readerOf(batches, call);
+        return empty({ index: indexOf(batches, listing) });
+      }),
+    );
+    return await read();
   }
 
   private async listNow(call: ConsulCall, listing: Listing): Promise<IndexedAnswer> {
@@ -100,7 +112,11 @@ export class KvReads {
           key: listing.shows,
           version: () => `${service.revision} ${service.compactRevision}`,
           begin: () =>
-            readModule(service, batchesModule, false, (batches) => this.steps(call, batches, listing)),
+            readModule(service, batchesModule, false, (batches) => {
+              const pages = new PageReader(pagesOfMember(service), 0, PART_BYTES);
+              pages.current = batches.keys.revision;
+              return this.steps(call, { batches, pages, index: indexOf(batches, listing) }, listing);
+            }),
         });
       } catch (error) {
         if (!(error instanceof PageFailure)) throw error;
@@ -111,37 +127,41 @@ export class KvReads {
       }
   }
 
-  private *steps(call: ConsulCall, batches: Batches, { start, spans, shows }: Listing): ListSteps {
-    const { service, query } = call;
+  private *steps(
+    call: ConsulCall,
+    { batches, pages, index }: Moment,
+    { start, spans, shows }: Listing,
+  ): ListSteps {
+    const { query } = call;
+    const skipsRecords = shows === 'names';
     // Consul takes both spellings.
-    const separator = query.get('separator') ?? query.get('seperator') ?? '';
-    const pages = new PageReader(pagesOfMember(service), 0, PART_BYTES);
-    const limits = {
-      skipsRecords: shows !== 'records',
-      recordsMax: RECORDS_A_STEP,
-      ...(shows === 'names' && { keysMax: 4 * RECORDS_A_STEP }),
-    };
-    let [lastChange, hasHidden, last] = [0, false, undefined as string | undefined];
-    for (const span of spans)
-      for (const page of pages.all(span, limits)) {
+    const separator = skipsRecords ? (query.get('separator') ?? query.get('seperator') ?? '') : '';
+    const limits = { skipsRecords, recordsMax: RECORDS_A_STEP, keysMax: RECORDS_A_STEP };
+    let [hasHidden, last] = [false, undefined as string | undefined];
+    for (const { from, to } of spans)
+      for (let next: Key | undefined = from; next !== undefined; ) {
+        const page = pages.page({ from: next, to }, limits);
         const mayRead = readerOf(batches, call);
-        lastChange = Math.max(lastChange, page.lastChange ?? 0);
-        for (const found of shows === 'records' ? page.records : shows === 'names' ? page.keys! : []) {
+        for (const found of skipsRecords ? page.keys! : page.records) {
           const key = typeof found === 'string' ? found : found.key;
           const name = this.names.nameOf(key);
           if (name === undefined) continue;
-          const shown = typeof found === 'string' ? upToSeparator(name, start, separator) : name;
+          const shown = upToSeparator(name, start, separator);
           if (!mayRead(key)) hasHidden = true;
           else if (shown !== last) {
             last = shown;
             yield typeof found === 'string' ? shown : kvPair(name, found);
           }
         }
-        if (page.next !== undefined) yield;
+        next = page.next;
+        if (next === undefined) break;
+        // The other keys of a folder that is shown add nothing, unless one of them is the first that is hidden.
+        if (separator !== '' && last?.includes(separator, start.length)) {
+          const end = endOf(this.names.fullKeyOf(last));
+          if (next < end && (hasHidden || mayRead(next, end))) next = end;
+        }
+        yield;
       }
-    // A compaction forgets deletions, and a client must not miss one. For everything, the index is that of the whole keyspace.
-    const index =
-      start !== '' && lastChange > 0 ? Math.max(lastChange, service.compactRevision) : pages.current;
     return { index, hasHidden, isAbsent: last === undefined && (shows !== 'names' || start !== '') };
   }
 
@@ -183,8 +203,14 @@ function* partsOf(answer: IndexedAnswer, isPretty: boolean): AnswerSteps<AnswerH
   return { head: { kind: 'parts', type, index, headers } };
 }
 
+/** A compaction forgets deletions, and a client must not miss one. For everything, the index is that of the whole keyspace. */
+function indexOf({ keys }: Batches, { start, spans }: Listing): number {
+  const lastChange = start === '' ? 0 : Math.max(...spans.map((span) => keys.lastChangeOf(span)));
+  return lastChange > 0 ? Math.max(lastChange, keys.compactRevision) : keys.revision;
+}
+
 /** Tells which keys the caller may read now. @throws ConsulError */
-function readerOf(batches: Batches, { caller }: ConsulCall): (key: Key) => boolean {
+function readerOf(batches: Batches, { caller }: ConsulCall): (from: Key, to?: Key) => boolean {
   const reader = batches.readerOf(caller);
   if (typeof reader !== 'function') throw refusalError(reader.code);
   return reader;
