@@ -61,9 +61,10 @@ export class CatalogueStore {
     `node ${plain(node)}`,
     `name ${plain(name)}`,
   ]);
-  readonly checks = new RecordTable<CatalogueCheck>(({ node, serviceId, run }) => [
+  readonly checks = new RecordTable<CatalogueCheck>(({ node, serviceId, status, run }) => [
     `node ${plain(node)}`,
     `of ${onNode(node, serviceId)}`,
+    ...(status === 'passing' ? [] : [`status ${status}`]),
     ...(run === undefined ? [] : ['run']),
     ...(run !== undefined && (run.ttlMs > 0 || run.deregisterAfterMs > 0) ? ['timed'] : []),
   ]);

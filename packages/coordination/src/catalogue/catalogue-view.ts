@@ -63,6 +63,11 @@ export class CatalogueView {
     return inSteps(this.ofChecks);
   }
 
+  /** Passing checks are in no such group, because nearly all checks pass. */
+  checksThatAre(status: 'warning' | 'critical'): RecordSteps<CatalogueCheck> {
+    return inSteps(this.ofChecks, `status ${status}`);
+  }
+
   checksOn(node: string): RecordSteps<CatalogueCheck> {
     return inSteps(this.ofChecks, `node ${plain(node)}`);
   }

@@ -58,6 +58,8 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
   private readonly sessions = new Map<SessionId, Session>();
   /** By lease. */
   private readonly byLease = new Map<LeaseId, Session>();
+  /** By the node's plain name, in the order of their creation. */
+  private readonly byNode = new Map<string, Set<Session>>();
   /** Rises with every change of the sessions. Monotonic. Durable. */
   index = 1;
   /**
@@ -98,6 +100,7 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
     const knownDelays = this.delayCount;
     this.sessions.clear();
     this.byLease.clear();
+    this.byNode.clear();
     this.index = 1;
     this.delayCount = 0;
     this.longestDelayNs = 0;
@@ -156,26 +159,29 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
   }
 
   hasAnyOn(node: string): boolean {
-    return [...this.list()].some((session) => isOn(session, node));
+    return this.byNode.has(plain(node));
   }
 
   keysLockedBy(id: SessionId): Iterable<Key> {
     return this.sessions.get(id)?.keys ?? [];
   }
 
-  /** In the order of their creation. */
-  *list(): Iterable<SessionFacts> {
-    for (const { facts } of this.sessions.values()) yield facts;
+  /** All sessions, or those of one node, in the order of their creation. */
+  *list(node?: string): Iterable<SessionFacts> {
+    for (const { facts } of node === undefined ? this.sessions.values() : this.on(node)) yield facts;
   }
 
   /** A check turned critical, or is gone. Ends the sessions that depend on it. */
   endOfCheck(entry: EntryInProgress, node: string, check: string): Generator<void, void> {
-    return this.endAll(entry, (session) => needsCheck(session, { node, id: check }));
+    return this.end(
+      entry,
+      this.on(node).filter(({ facts }) => needsCheck(facts, { node, id: check })),
+    );
   }
 
   /** A node is gone. Ends its sessions. */
   endOfNode(entry: EntryInProgress, node: string): Generator<void, void> {
-    return this.endAll(entry, (session) => isOn(session, node));
+    return this.end(entry, this.on(node));
   }
 
   /**
@@ -223,6 +229,8 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
   private add(facts: SessionFacts): void {
     const session: Session = { facts, keys: new SortedKeys(), freed: [] };
     this.sessions.set(facts.id, session);
+    const node = plain(facts.node);
+    this.byNode.set(node, (this.byNode.get(node) ?? new Set<Session>()).add(session));
     if (facts.leaseSeconds > 0) this.byLease.set(leaseOfSession(facts.id), session);
   }
 
@@ -237,18 +245,18 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
     return this.end(entry, session === undefined ? [] : [session]);
   }
 
-  private endAll(entry: EntryInProgress, isMeant: (session: SessionFacts) => boolean): Generator<void, void> {
-    return this.end(
-      entry,
-      [...this.sessions.values()].filter(({ facts }) => isMeant(facts)),
-    );
+  private on(node: string): Session[] {
+    return [...(this.byNode.get(plain(node)) ?? [])];
   }
 
   /** Ends sessions, their leases and their locks in one revision. */
   private *end(entry: EntryInProgress, ending: readonly Session[]): Generator<void, void> {
-    for (const { facts, keys, freed } of ending) {
+    for (const session of ending) {
+      const { facts, keys, freed } = session;
       const { id, lockDelayNs } = facts;
       this.sessions.delete(id);
+      const neighbours = this.byNode.get(plain(facts.node));
+      if (neighbours?.delete(session) && neighbours.size === 0) this.byNode.delete(plain(facts.node));
       this.backend.remove(SESSIONS_TABLE, sessionRowKey(id));
       const isDelayed = lockDelayNs > 0 && keys.size + freed.length > 0;
       if (isDelayed) {

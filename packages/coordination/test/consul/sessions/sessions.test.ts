@@ -220,3 +220,17 @@ test('S9 a cluster of the last release refuses sessions and batches', () => {
   const { result } = subject.create();
   assert.equal(result.kind === 'failure' && result.reason.code, 'clusterVersionTooLow');
 });
+
+test('a node has its sessions in the order of their creation, also after a restore', () => {
+  const subject = SessionMachine.ready();
+  const [one, two, three] = [subject.created(), subject.created(), subject.created()];
+  const idsOn = (node: string) => Array.from(subject.sessions.list(node), ({ id }) => id);
+  subject.end(two);
+  assert.deepEqual([idsOn('M1'), idsOn('m2')], [[one, three], []]);
+  subject.restoreInPlace(100);
+  assert.deepEqual(idsOn('m1'), [one, three]);
+  subject.end(one);
+  assert.equal(subject.sessions.hasAnyOn('m1'), true);
+  subject.end(three);
+  assert.equal(subject.sessions.hasAnyOn('m1'), false);
+});

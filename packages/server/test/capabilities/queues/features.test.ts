@@ -33,7 +33,7 @@ async function endOfTask({ arn }: TestQueue): Promise<Texts> {
 }
 
 test('lists come in pages, by name', async () => {
-  for (const QueueName of ['page-c', 'page-a', 'page-b', 'Page-d'])
+  for (const QueueName of ['page-c', 'page-a', 'page-b', 'Page-d', 'pag', 'pagf'])
     await client.call('CreateQueue', { QueueName });
   const urls = (...names: string[]) =>
     names.map((name) => `http://127.0.0.1:${client.port}/000000000000/page-${name}`);

@@ -126,5 +126,11 @@ function checks(call: ConsulCall): Promise<ConsulAnswer> {
 }
 
 function state(call: ConsulCall): Promise<ConsulAnswer> {
-  return readChecks(call, (catalogue) => catalogue.checks(), required(call, 'state', 'check state'));
+  const status = required(call, 'state', 'check state');
+  const isFailing = status === 'warning' || status === 'critical';
+  return readChecks(
+    call,
+    (catalogue) => (isFailing ? catalogue.checksThatAre(status) : catalogue.checks()),
+    status,
+  );
 }

@@ -1,12 +1,6 @@
 /** /v1/session: creating, renewing, ending and listing lock sessions. */
 
-import {
-  plain,
-  type SessionFacts,
-  type SessionId,
-  type SessionRefusal,
-  sessionId,
-} from '@synod/coordination';
+import { type SessionFacts, type SessionId, type SessionRefusal, sessionId } from '@synod/coordination';
 import type { Sessions } from '@synod/coordination/sessions/sessions.ts';
 import { leaseOfSession, SESSIONS_CHANGED } from '@synod/coordination/sessions/sessions.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
@@ -30,7 +24,7 @@ export const SESSION_ROUTES: readonly ConsulRoute[] = [
     access: 'user',
     handler: (call) => {
       const id = givenId(call);
-      return list(call, (session) => session.id === id);
+      return list(call, (sessions) => [id && sessions.find(id)].filter((found) => found !== undefined));
     },
   },
   {
@@ -40,10 +34,15 @@ export const SESSION_ROUTES: readonly ConsulRoute[] = [
     handler: (call) => {
       const node = call.parameters['node']!;
       if (node === '') throw badRequest('Missing node name');
-      return list(call, (session) => plain(session.node) === plain(node));
+      return list(call, (sessions) => sessions.list(node));
     },
   },
-  { method: 'GET', path: '/v1/session/list', access: 'user', handler: (call) => list(call, () => true) },
+  {
+    method: 'GET',
+    path: '/v1/session/list',
+    access: 'user',
+    handler: (call) => list(call, (sessions) => sessions.list()),
+  },
 ];
 
 /** How often a random id may be taken, or a client's empty node removed just before its session is made. */
@@ -114,7 +113,10 @@ function find(call: ConsulCall, id: SessionId): Promise<SessionFacts | undefined
   );
 }
 
-async function list(call: ConsulCall, isWanted: (session: SessionFacts) => boolean): Promise<ConsulAnswer> {
+async function list(
+  call: ConsulCall,
+  choose: (sessions: Sessions) => Iterable<SessionFacts>,
+): Promise<ConsulAnswer> {
   const { service, caller } = call;
   let known!: Sessions;
   await call.readState(sessionsModule, (sessions) => {
@@ -123,16 +125,14 @@ async function list(call: ConsulCall, isWanted: (session: SessionFacts) => boole
   });
   function* steps(all: readonly SessionFacts[], index: number): ListSteps {
     const permits = new Permits(known.rights, caller, service.authEnabled);
-    yield* shownInSteps(all, (one) =>
-      isWanted(one) && permits.sees('session', one.node) ? shown(one) : undefined,
-    );
+    yield* shownInSteps(all, (one) => (permits.sees('session', one.node) ? shown(one) : undefined));
     permits.check();
     return { index, hasHidden: permits.hasHidden };
   }
   return await longJson(call, {
     version: () => known.index,
     begin: () =>
-      readModule(service, sessionsModule, false, (sessions) => steps([...sessions.list()], sessions.index)),
+      readModule(service, sessionsModule, false, (sessions) => steps([...choose(sessions)], sessions.index)),
   });
 }
 

@@ -1,6 +1,7 @@
 /** The actions that find queues. A list has only those that the caller has a right to. */
 
 import type { DescribedQueue } from '@synod/client/queue-messages.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import { MessageCounts } from '../broker/message-counts.ts';
 import { catchUp } from '../broker/service-calls.ts';
 import { QUEUES_A_STEP, RESULTS_A_LIST } from '../model/limits.ts';
@@ -72,7 +73,23 @@ async function matchingQueues(call: ActionCall): Promise<DefinedQueue[]> {
   const prefix = call.input.text('QueueNamePrefix') ?? '';
   await catchUp(broker.service);
   await call.work?.turn();
-  return broker.byName().filter(({ name }) => name.startsWith(prefix));
+  const all = broker.byName();
+  const first = firstWhere(all, (name) => name >= prefix);
+  return all.slice(
+    first,
+    firstWhere(all, (name) => name > prefix && !name.startsWith(prefix)),
+  );
+}
+
+/** The position of the first queue whose name passes the test, or the list's length. All later names must pass too. */
+function firstWhere(queues: readonly DefinedQueue[], passes: (name: string) => boolean): number {
+  let first = 0;
+  for (let end = queues.length; first < end; ) {
+    const middle = (first + end) >>> 1;
+    if (passes(present(queues[middle], 'the middle is in the list').name)) end = middle;
+    else first = middle + 1;
+  }
+  return first;
 }
 
 function pageOf(
@@ -86,8 +103,8 @@ function pageOf(
   const after = token.slice(TOKEN_PREFIX.length);
   const size = count ?? RESULTS_A_LIST.max;
   const rest: DefinedQueue[] = [];
-  for (const queue of queues) {
-    if (queue.name > after && isPermitted(call, queue.name, 'read or write')) rest.push(queue);
+  for (const queue of queues.slice(firstWhere(queues, (name) => name > after))) {
+    if (isPermitted(call, queue.name, 'read or write')) rest.push(queue);
     if (rest.length > size) break;
   }
   const page = rest.slice(0, size);
