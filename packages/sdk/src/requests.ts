@@ -50,8 +50,8 @@ export class Requests {
   readonly prefix: string;
   /** @internal Each one adds itself when it begins, and removes itself when it has ended. */
   readonly running = new Set<Stoppable>();
-  /** @internal Without those that wait by design. */
-  readonly callsUnderWay = new Set<Promise<unknown>>();
+  /** The calls that began since the last `callsEnded`, without those that wait by design. */
+  private calls = new CallCount();
   /** Fires when `close()` is called. Nothing begins by itself after that. */
   readonly stopping: AbortSignal;
   private readonly stop = new AbortController();
@@ -99,10 +99,16 @@ export class Requests {
 
   /** @internal Lets `close()` wait for a call that is not sent yet. */
   underWay<Result>(call: Promise<Result>): Promise<Result> {
-    const forget = () => this.callsUnderWay.delete(call);
-    this.callsUnderWay.add(call);
+    const forget = this.calls.begin();
     call.then(forget, forget);
     return call;
+  }
+
+  /** @internal Resolves when the calls that are under way now have ended. Later calls do not delay it. */
+  callsEnded(): Promise<void> {
+    const { calls } = this;
+    this.calls = new CallCount();
+    return calls.ended();
   }
 
   beginStop(): void {
@@ -141,7 +147,7 @@ export class Requests {
       if (this.closed.aborted) throw new ClosedError();
       const options = { signal, waitMs, isBackground, takesStale: stale };
       const answer = orAborted(this.client.call(rpc, request, options), signal);
-      if (!waitMs) this.callsUnderWay.add(answer);
+      const forget = waitMs ? undefined : this.calls.begin();
       try {
         return await answer;
       } catch (error) {
@@ -151,11 +157,37 @@ export class Requests {
           throw new ClosedError(undefined, undefined, { cause: error });
         throw failure;
       } finally {
-        this.callsUnderWay.delete(answer);
+        forget?.();
       }
     };
     return CALLS.hasSubscribers ? CALLS.tracePromise(send, { method: rpc.path }) : send();
   }
+}
+
+/**
+ * Counts calls, and holds none of them. A set that all calls pass through leaves old tables behind, which keep ended calls alive until
+ * the next full collection. That doubles the memory of a busy process.
+ */
+class CallCount {
+  private count = 0;
+  private atZero: (() => void) | undefined;
+
+  /** @returns the function to call once, when the call has ended */
+  begin(): () => void {
+    this.count++;
+    return this.end;
+  }
+
+  ended(): Promise<void> {
+    return new Promise((resolve) => {
+      this.atZero = resolve;
+      if (this.count === 0) resolve();
+    });
+  }
+
+  private readonly end = (): void => {
+    if (--this.count === 0) this.atZero?.();
+  };
 }
 
 /**

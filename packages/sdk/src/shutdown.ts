@@ -118,9 +118,9 @@ export class Shutdown {
   }
 
   private async endInGrace(graceMs: number): Promise<void> {
-    const { clock, callsUnderWay } = this.requests;
+    const { clock } = this.requests;
     const all = (): boolean => true;
-    const calls = Promise.allSettled(callsUnderWay);
+    const calls = this.requests.callsEnded();
     await atMost(
       clock,
       graceMs,
