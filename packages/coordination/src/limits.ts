@@ -7,7 +7,10 @@ export interface WatchLimits {
   readonly rowsAStepMax: number;
   /** Bytes of the past read in one step, which also limits a batch to a watcher, except for a single large revision. */
   readonly bytesAStepMax: number;
-  /** Deliveries (events times watchers) in one step. The revision that reaches the limit ends the step and the turn. */
+  /**
+   * Deliveries (events times watchers) in one step. The revision that reaches the limit ends the step and the turn. New changes get as
+   * many in a turn. Past that, their watchers fall behind.
+   */
   readonly deliveriesAStepMax: number;
   /** A revision with more changes is large: it is read over many steps and delivered when it is complete. */
   readonly changesAtOnceMax: number;

@@ -24,7 +24,7 @@ import type { Command, CommandResult, Failure } from '../machine/commands.ts';
 import type { Machine } from '../machine/machine-api.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import type { ModuleState, StateCommand, StateModule, StateResult } from '../state/state-module.ts';
-import type { KeySpan, LeaseId, Revision } from '../state/values.ts';
+import type { Key, KeySpan, LeaseId, Revision } from '../state/values.ts';
 import type { WatchSink } from '../watches/watch.ts';
 import type { WatchHub } from '../watches/watch-hub.ts';
 import type { AttendedSessions } from './attended-sessions.ts';
@@ -479,6 +479,10 @@ export class MemberService implements CoordinationService {
 
   hashState(completion: Completion<StateHashed | ServiceFailure>): void {
     this.parts.hashes.ofEverything(completion);
+  }
+
+  watcherCountOf(key: Key): number {
+    return this.parts.hub.watcherCountOf(key);
   }
 
   openWatchStream(sink: WatchSink): WatchStream {

@@ -15,7 +15,7 @@ import type { Command, CommandResult, Failure } from '../machine/commands.ts';
 import type { AuthFacts } from '../machine/machine-api.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import type { ModuleState, StateCommand, StateModule, StateResult } from '../state/state-module.ts';
-import type { LeaseId, MemberFacts, Revision } from '../state/values.ts';
+import type { Key, LeaseId, MemberFacts, Revision } from '../state/values.ts';
 import type { ConnectedSession, ConnectSessionCommand, SessionOwner } from '../tree/session-connection.ts';
 import type { TreeResult } from '../tree/tree-commands.ts';
 import type { WatchCreation, WatchSink, WatchSpec } from '../watches/watch.ts';
@@ -422,4 +422,6 @@ export interface CoordinationService {
   hashKeyspace(revision: Revision, completion: Completion<KeyspaceHashed | Failure | ServiceFailure>): void;
   hashState(completion: Completion<StateHashed | ServiceFailure>): void;
   openWatchStream(sink: WatchSink): WatchStream;
+  /** How many watchers at this member get a change of the key. */
+  watcherCountOf(key: Key): number;
 }

@@ -2,9 +2,9 @@
  * Delivers every change to its watchers in order, once and without gaps (C7 to C9), however slow a client is (C18).
  *
  * New changes come through `publish`, inside `apply`, and go directly to the sinks of watchers that are synced. A
- * watcher is behind if its stream is paused or if it wants earlier revisions. The hub then only stores its next
- * revision, and `catchUp` reads the changes from the keyspace's history in steps, between applies. When a step
- * reaches the current revision, the watcher becomes synced. So no change is lost or delivered twice.
+ * watcher is behind if its stream is paused, if it wants earlier revisions, or if the turn had no time left for it. The
+ * hub then only stores its next revision, and `catchUp` reads the changes from the keyspace's history in steps, between
+ * applies. When a step reaches the current revision, the watcher becomes synced. So no change is lost or delivered twice.
  *
  * For a revision with very many changes, all watchers that may want some of them fall behind. Such revisions are read
  * one at a time, over many steps (large-revision.ts).
@@ -12,7 +12,14 @@
 import { assert } from '@synod/consensus';
 import type { HistoryChunk, WatchHistory } from '../keyspace/history.ts';
 import { TURN_IS_OVER, WATCH_LIMITS, type WatchLimits } from '../limits.ts';
-import { type KeyEvent, type KeySpan, type Revision, revision as toRevision } from '../state/values.ts';
+import { APPLY_LIMITS } from '../state/apply-meter.ts';
+import {
+  type Key,
+  type KeyEvent,
+  type KeySpan,
+  type Revision,
+  revision as toRevision,
+} from '../state/values.ts';
 import { addPrevious, Gathering } from './gathering.ts';
 import { LargeRevision, spanAround } from './large-revision.ts';
 import type { WatchSink, WatchSpec } from './watch.ts';
@@ -44,6 +51,8 @@ export class WatchHub {
    * deliveries are read again: few for many watchers of all keys, more for watchers of single keys.
    */
   private rowsAStep: number;
+  /** What `publish` has delivered to crowds in this turn. `catchUp` begins the next turn. */
+  private crowdDeliveries = 0;
   /** Changes are being delivered. If a sink asks for progress meanwhile, the answer waits until the end (C12). */
   private isTelling = false;
   /** Streams that asked for progress during a delivery. */
@@ -62,7 +71,7 @@ export class WatchHub {
 
   /** Whether `catchUp` has something to do. */
   get hasWork(): boolean {
-    return this.ready.size > 0 || this.large?.hasWork === true;
+    return this.ready.size > 0 || this.large?.hasWork === true || this.crowdDeliveries > 0;
   }
 
   get streamCount(): number {
@@ -71,6 +80,11 @@ export class WatchHub {
 
   get watcherCounts(): { readonly synced: number; readonly behind: number } {
     return this.counts;
+  }
+
+  /** How many watchers a change of this key goes to, now or later. */
+  watcherCountOf(key: Key): number {
+    return this.synced.countOf(key) + this.behind.countOf(key);
   }
 
   openStream(sink: WatchSink): HubStream {
@@ -119,6 +133,7 @@ export class WatchHub {
    */
   catchUp(rowsMax: number): void {
     assert(this.history.revision === this.revision, 'every revision is published before the past is read');
+    this.crowdDeliveries = 0;
     for (let rows = 0; rows < rowsMax && this.hasWork; ) {
       const { large } = this;
       const stream = this.ready.values().next().value;
@@ -132,13 +147,14 @@ export class WatchHub {
   private publishOne(revision: Revision, event: KeyEvent, events: readonly KeyEvent[]): void {
     const watching: HubWatcher[] = [];
     this.synced.collect(event.record.key, watching);
+    const isNow = this.fitsTurn(watching.length);
     let withPrevious: readonly KeyEvent[] | undefined;
     for (const watcher of watching) {
       // An earlier sink may have cancelled this one meanwhile.
       if (watcher.place !== 'synced' || !watcher.wants(event, revision)) continue;
       if (watcher.previous) withPrevious ??= [addPrevious(this.history, event, revision)];
       const wanted = watcher.previous ? withPrevious! : events;
-      if (watcher.stream.takes(wanted)) watcher.stream.sink.events(watcher.id, revision, wanted);
+      if (isNow && watcher.stream.takes(wanted)) watcher.stream.sink.events(watcher.id, revision, wanted);
       else this.fallBehind(watcher, revision);
     }
   }
@@ -146,13 +162,26 @@ export class WatchHub {
   private publishMany(revision: Revision, events: readonly KeyEvent[]): void {
     const gathering = new Gathering(this.history, this.synced);
     for (const event of events) gathering.add(event, revision);
+    const isNow = this.fitsTurn(gathering.deliveries);
     for (const watcher of gathering.concerned) {
       const gathered = watcher.gathered!;
       watcher.gathered = undefined;
       if (watcher.place !== 'synced') continue;
-      if (watcher.stream.takes(gathered)) watcher.stream.sink.events(watcher.id, revision, gathered);
+      if (isNow && watcher.stream.takes(gathered)) watcher.stream.sink.events(watcher.id, revision, gathered);
       else this.fallBehind(watcher, revision);
     }
+  }
+
+  /**
+   * Whether a new revision is delivered at once. One for few watchers always is, because a turn applies only so many keys. So its
+   * watchers do not wait behind a crowd.
+   */
+  private fitsTurn(deliveries: number): boolean {
+    const { deliveriesAStepMax } = this.limits;
+    if (deliveries * APPLY_LIMITS.keysATurn <= deliveriesAStepMax) return true;
+    if (this.crowdDeliveries >= deliveriesAStepMax) return false;
+    this.crowdDeliveries += deliveries;
+    return true;
   }
 
   /** For a large revision: all watchers that may want some of its changes fall behind, to read it from the history. */
@@ -163,28 +192,27 @@ export class WatchHub {
   }
 
   /**
-   * A stream's turn: reads the next part of the history for its watcher that is furthest behind, and delivers it to
-   * all watchers that need some of it. @returns the rows read, at least 1, or TURN_IS_OVER
+   * A stream's turn: reads the next part of the history for one of its watchers, and delivers it to all
+   * watchers that need some of it. @returns the rows read, at least 1, or TURN_IS_OVER
    */
   private step(stream: HubStream, rowsMax: number): number {
     // Moves the stream to the end of the queue, so that all streams get their turn.
     this.ready.delete(stream);
     this.ready.add(stream);
     this.endCompacted(stream);
-    const { hindmost } = stream;
-    if (stream.isPaused || hindmost === undefined) {
+    const first = stream.nextToCatchUp();
+    if (stream.isPaused || first === undefined) {
       this.ready.delete(stream);
       stream.reportProgress();
       return 1;
     }
-    const from = hindmost.nextRevision;
+    const from = first.nextRevision;
     const chunk = this.history.eventsFrom(from, {
       rowsMax: Math.min(rowsMax, this.rowsAStep),
       bytesMax: this.limits.bytesAStepMax,
       changesMax: this.limits.changesAtOnceMax,
     });
-    if (chunk.isLargeNext && chunk.revisions.length === 0)
-      return this.meetLarge(hindmost, chunk.nextRevision);
+    if (chunk.isLargeNext && chunk.revisions.length === 0) return this.meetLarge(first, chunk.nextRevision);
     assert(chunk.nextRevision > from, 'reading the past goes forward');
     return this.tell(from, chunk);
   }
@@ -239,21 +267,21 @@ export class WatchHub {
   }
 
   /** A watcher has reached a large revision. If another one is being read, its stream waits. */
-  private meetLarge(hindmost: HubWatcher, revision: Revision): number {
+  private meetLarge(first: HubWatcher, revision: Revision): number {
     if (this.large?.isIdle === true) this.dissolveLarge();
-    if (this.large === undefined) this.beginLarge(hindmost, revision);
+    if (this.large === undefined) this.beginLarge(first, revision);
     else {
       this.large.isWanted = true;
-      this.ready.delete(hindmost.stream);
+      this.ready.delete(first.stream);
     }
     return this.limits.changesAtOnceMax;
   }
 
-  private beginLarge(hindmost: HubWatcher, revision: Revision): void {
-    const from = hindmost.nextRevision;
+  private beginLarge(first: HubWatcher, revision: Revision): void {
+    const from = first.nextRevision;
     const large = new LargeRevision(revision, this.history, this.limits);
     this.large = large;
-    for (const stream of [hindmost.stream, ...this.ready]) {
+    for (const stream of [first.stream, ...this.ready]) {
       for (const watcher of stream.behind) {
         const { nextRevision, audience } = watcher;
         if (nextRevision < from || nextRevision > revision || audience !== undefined || large.isFull)

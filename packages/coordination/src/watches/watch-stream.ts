@@ -38,20 +38,27 @@ export class HubStream {
   private progressOfAllOwed = false;
   /** Watchers that may still wait for their start revision. */
   private readonly early = new Set<HubWatcher>();
+  /** The last step began at the watcher with the highest revision (1), or the lowest (-1). */
+  private direction = 1;
 
   constructor(owner: StreamOwner, sink: WatchSink) {
     this.owner = owner;
     this.sink = sink;
   }
 
-  /** The watcher that is furthest behind, except for those that wait for a large revision. */
-  get hindmost(): HubWatcher | undefined {
-    let hindmost: HubWatcher | undefined;
+  /**
+   * For the hub: the watcher at which the next step begins. Not one that waits for a large revision. Steps alternate between the
+   * furthest behind, whose reading the others share, and the least behind, which must not wait for a long replay.
+   */
+  nextToCatchUp(): HubWatcher | undefined {
+    this.direction = -this.direction;
+    let next: HubWatcher | undefined;
     for (const watcher of this.behind) {
       if (watcher.audience !== undefined) continue;
-      if (hindmost === undefined || watcher.nextRevision < hindmost.nextRevision) hindmost = watcher;
+      if (next === undefined || this.direction * (watcher.nextRevision - next.nextRevision) > 0)
+        next = watcher;
     }
-    return hindmost;
+    return next;
   }
 
   /** Creates a watcher. Its first events come after this returns, so that the client can learn the id first. */

@@ -54,6 +54,15 @@ export class WatcherIndex<Member extends { readonly span: KeySpan } = HubWatcher
     for (const watchers of around) for (const watcher of watchers) into.push(watcher);
   }
 
+  /** How many watch a key. It does not visit them. */
+  countOf(key: Key): number {
+    const single = this.singles.get(key)?.size ?? 0;
+    if (this.spans.isEmpty) return single;
+    const around: Set<Member>[] = [];
+    this.spans.collect(key, around);
+    return around.reduce((count, { size }) => count + size, single);
+  }
+
   /** The watchers of any key in a span. Visits every watched single key. */
   overlapping(span: KeySpan): Member[] {
     const found: Member[] = [];

@@ -187,6 +187,35 @@ test('C17 a new stream is served while another one reads a long history', () => 
   world.settle();
 });
 
+test('C17 a watch is served while another one of its stream reads a long history', () => {
+  const world = new WatchWorld([1], { rowsAStepMax: 10 });
+  const { stream } = world;
+  for (let i = 0; i < 200; i++) world.change(['a', 'x']);
+  const live = stream.clients.get(stream.create(watch('b'))!)!;
+  const replay = stream.clients.get(stream.create(watch('a', { startRevision: 2 }))!)!;
+  world.hub.catchUp(10);
+  assert.ok(stream.stream.isPaused, 'the replay has filled the connection');
+  world.change(['b', 'x']);
+  stream.drain(1);
+  world.hub.catchUp(10);
+  assert.deepEqual([live.received, replay.received], [1, 10]);
+  world.settle();
+});
+
+test('C17 a burst reaches a crowd over several turns, and a watcher of another key at once', () => {
+  const world = new WatchWorld([FULL, FULL], { deliveriesAStepMax: 1_000 });
+  const [crowd, other] = world.streams as [(typeof world.streams)[0], (typeof world.streams)[0]];
+  for (let i = 0; i < 100; i++) crowd.create(watch('a', { to: 'b' }));
+  const alone = other.clients.get(other.create(watch('b'))!)!;
+  for (let i = 0; i < 50; i++) world.change(['a', 'x']);
+  world.change(['b', 'x']);
+  assert.deepEqual([crowd.clients.get(0)!.received, alone.received], [10, 1]);
+  world.settle();
+  for (let i = 0; i < 50; i++) world.change(['a1', 'x'], ['a2', 'x']);
+  assert.equal(crowd.clients.get(0)!.received, 60, 'a later turn has time again');
+  world.settle();
+});
+
 test('C17 watchers that need the same history share one reading', () => {
   const world = new WatchWorld();
   for (let i = 0; i < 20; i++) world.change([`key${i}`, 'x']);

@@ -234,6 +234,10 @@ export class FakeService implements CoordinationService {
   hashState(completion: Completion<StateHashed | ServiceFailure>): void {
     this.stateHashes.push({ question: undefined, completion });
   }
+  watcherCountOf(): number {
+    return 0;
+  }
+
   openWatchStream(sink: WatchSink): WatchStream {
     const stream = new FakeWatchStream(sink);
     this.streams.push(stream);

@@ -72,5 +72,8 @@ export const MESSAGE_BYTES_A_JOB = 16 * 1024;
 /** Messages that are served while their client is behind with reading. Further ones wait until it has caught up. */
 export const MESSAGES_UNREAD_MAX = 1024;
 
+/** So many events for this member's watchers count as one operation in the writer's window. */
+export const EVENTS_AN_OPERATION = 4;
+
 /** What a watch takes in memory besides its keys. */
 export const WATCH_BYTES = 900;

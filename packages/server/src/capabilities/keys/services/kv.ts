@@ -10,6 +10,7 @@ import type {
   PutResult,
   RangeResult,
   Revision,
+  TransactionOperation,
   TransactionResult,
 } from '@synod/coordination';
 import { revision } from '@synod/coordination';
@@ -23,6 +24,7 @@ import { APPLY_LIMITS } from '@synod/coordination/state/apply-meter.ts';
 import { SMALL_BYTES } from '../../../base/admission/limits.ts';
 import type { Work } from '../../../base/admission/work.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
+import { EVENTS_AN_OPERATION } from '../calls/limits.ts';
 import type { ServedMethod, UnaryCall } from '../calls/rpc.ts';
 import {
   checkDeleteRange,
@@ -216,6 +218,17 @@ class KeyAnswer extends RangeAnswer implements PacedCompletion<RangeOutcome> {
   }
 }
 
+/** About how many events a write gives this member's watchers. A deleted range counts as its first key. */
+function eventCountOf(command: Command | TransactionOperation, service: EtcdContext['service']): number {
+  if (command.module !== 'keyspace') return 0;
+  if (command.kind === 'put') return service.watcherCountOf(command.key);
+  if (command.kind === 'deleteRange') return service.watcherCountOf(command.span.from);
+  if (command.kind !== 'transaction') return 0;
+  const sumOf = (branch: readonly TransactionOperation[]): number =>
+    branch.reduce((count, operation) => count + eventCountOf(operation, service), 0);
+  return Math.max(sumOf(command.success), sumOf(command.failure));
+}
+
 type KeyspaceResult =
   | PutResult
   | DeleteRangeResult
@@ -236,9 +249,9 @@ class CommandAnswer implements Completion<CommandResult | ServiceFailure> {
   }
 
   submit(command: Command, operations: number, caller: Caller | undefined): void {
-    this.admit(this.call.message.length, operations, () =>
-      this.context.service.submit(command, this, caller),
-    );
+    const { service } = this.context;
+    const caused = operations + eventCountOf(command, service) / EVENTS_AN_OPERATION;
+    this.admit(this.call.message.length, caused, () => service.submit(command, this, caller));
   }
 
   admit(bytes: number, operations: number, submit: () => void): void {
