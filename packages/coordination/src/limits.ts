@@ -30,6 +30,9 @@ export const WATCH_LIMITS: WatchLimits = {
   eventsHeldMax: 2_000_000,
 };
 
+/** So many events for watchers of znodes count as one key of `APPLY_LIMITS`. Shorter turns would take more writes to sockets. */
+export const ZNODE_EVENTS_A_KEY = 64;
+
 /** The rows that a step reports if it did enough work for a turn: more than any turn allows. */
 export const TURN_IS_OVER = Number.POSITIVE_INFINITY;
 

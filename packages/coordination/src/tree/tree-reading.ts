@@ -40,5 +40,8 @@ export interface TreeReading {
   /** The ephemeral znodes of every session that has any. */
   ephemerals(): Iterable<{ readonly session: ZkSessionId; readonly paths: Iterable<string> }>;
   /** Hears every change until the returned function is called. Listeners must not throw. */
-  listen(listener: (change: TreeChange) => void): () => void;
+  listen(listener: TreeListener): () => void;
 }
+
+/** @param sent takes the number of events that the listener has sent to clients. A turn applies fewer changes if they cause many */
+export type TreeListener = (change: TreeChange, sent: (eventCount: number) => void) => void;

@@ -4,6 +4,7 @@
  */
 
 import { unreachable } from '@synod/consensus';
+import { ZNODE_EVENTS_A_KEY } from '../limits.ts';
 import type { ApplyMeter } from '../state/apply-meter.ts';
 import type { StateHash } from '../state/state-hash.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
@@ -14,7 +15,7 @@ import { TreeEdits } from './tree-edits.ts';
 import { TREE_ERROR, type TreeErrorCode } from './tree-errors.ts';
 import { HISTORY_TABLE, type HistoryBackend, imageOf, TreeHistory, type ZnodeImage } from './tree-history.ts';
 import { TreeImports, type TreeReversal } from './tree-imports.ts';
-import type { TreeReading, ZkSessionFacts } from './tree-reading.ts';
+import type { TreeListener, TreeReading, ZkSessionFacts } from './tree-reading.ts';
 import { FRESH_COUNTERS, TREE_TABLE, type TreeCounters, TreeRows } from './tree-rows.ts';
 import { CONFIG, type OperationContext, refused, SYSTEM, TreeVerdicts } from './tree-verdicts.ts';
 import {
@@ -56,7 +57,11 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
   private readonly verdicts: TreeVerdicts;
   private readonly imports: TreeImports;
   private readonly zkSessions = new Map<ZkSessionId, ZkSessionFacts>();
-  private readonly listeners = new Set<(change: TreeChange) => void>();
+  private readonly listeners = new Set<TreeListener>();
+  /** Events that the listeners have sent, and that the meter has not counted yet. */
+  private eventCount = 0;
+  /** While a multi runs: its changes, which the listeners hear of afterwards. */
+  private untold: TreeChange[] | undefined = undefined;
   /** Something changed since the rows were flushed. */
   private isDirty = false;
 
@@ -111,16 +116,38 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
       command.kind === 'write'
         ? { kind: 'written', outcome: this.write(command), zxid: this.counters.zxid, revision: entry.current }
         : this.resultOf(this.run(command), entry);
-    entry.meter.spend(0, this.verdicts.touchedBytes);
-    this.verdicts.touchedBytes = 0;
+    this.spend(entry.meter, 0);
     return result;
+  }
+
+  /** Counts the keys, and what was done since the last call. @returns whether the turn is over */
+  private spend(meter: ApplyMeter, keys: number): boolean {
+    meter.spend(keys + this.eventCount / ZNODE_EVENTS_A_KEY, this.verdicts.touchedBytes);
+    this.eventCount = 0;
+    this.verdicts.touchedBytes = 0;
+    return meter.isSpent;
   }
 
   /** A session may have very many ephemeral znodes, and an entry very many commands. */
   applyInSteps(entry: EntryInProgress, command: TreeCommand): Generator<void, TreeResult> | undefined {
     if (command.kind === 'closeSession' || command.kind === 'expireSession')
       return this.endInSteps(entry, command);
+    if (command.kind === 'multi') return this.multiInSteps(entry, command);
     return entry.meter.isSpent ? this.inNextTurn(entry, command) : undefined;
+  }
+
+  /** Each of its changes may have thousands of watchers. No client reads the tree before all are told. */
+  private *multiInSteps(entry: EntryInProgress, command: CommandOf<'multi'>): Generator<void, TreeResult> {
+    if (entry.meter.isSpent) yield;
+    const changes: TreeChange[] = [];
+    this.untold = changes;
+    const result = this.apply(entry, command);
+    this.untold = undefined;
+    for (const change of changes) {
+      this.tell(change);
+      if (this.eventCount > 0 && this.spend(entry.meter, 0)) yield;
+    }
+    return result;
   }
 
   private *inNextTurn(entry: EntryInProgress, command: TreeCommand): Generator<void, TreeResult> {
@@ -280,7 +307,7 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
     for (const slot of [...(this.table.ephemerals.get(session.id) ?? [])]) {
       this.verdicts.remove(slot, this.counters.zxid);
       this.settle();
-      if (meter.spend(1)) yield;
+      if (this.spend(meter, 1)) yield;
     }
     this.zkSessions.delete(session.id);
     this.rows.removeSession(session);
@@ -411,13 +438,18 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
     for (const [session, slots] of this.table.ephemerals) yield { session, paths: this.pathsOf(slots) };
   }
 
-  listen(listener: (change: TreeChange) => void): () => void {
+  listen(listener: TreeListener): () => void {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);
   }
 
   private readonly tell = (change: TreeChange): void => {
-    for (const listener of this.listeners) listener(change);
+    if (this.untold !== undefined) this.untold.push(change);
+    else for (const listener of this.listeners) listener(change, this.noteEvents);
+  };
+
+  private readonly noteEvents = (count: number): void => {
+    this.eventCount += count;
   };
 
   private *pathsOf(slots: Iterable<Slot>): Generator<string> {

@@ -6,7 +6,7 @@ import type { TreeCommand, ZnodeOperation } from '../../src/tree/tree-commands.t
 import { treeModule } from '../../src/tree/tree-module.ts';
 import { OPEN_ACL, zkSessionId } from '../../src/tree/znode.ts';
 import { MachineUnderTest, MEMBER } from '../machine/machine-under-test.ts';
-import { create, remove } from './tree-client.ts';
+import { create, remove, set } from './tree-client.ts';
 
 const session = zkSessionId('1'.padStart(16, '0'));
 const CREATE_SESSION: TreeCommand = {
@@ -63,6 +63,22 @@ test('AD15 small writes to a large znode take several turns, also in one entry',
   let pauses = 0;
   const results = subject.apply(subject.proposal(writes, undefined), () => pauses++);
   assert.deepEqual([results.map(answer), pauses], [Array(6).fill('set'), 2]);
+});
+
+test('changes with thousands of watchers take several turns, also in one multi', () => {
+  const subject = withSession();
+  subject.run(write(create('/a')));
+  const turns = [0];
+  subject.machine.state(treeModule).listen((_change, sent) => {
+    turns[turns.length - 1]!++;
+    sent(10_000);
+  });
+  const operations = Array.from({ length: 10 }, () => set('/a'));
+  const multi = { ...write(set('/a')), kind: 'multi', operations } as TreeCommand;
+  for (const commands of [operations.map(write), [multi]]) {
+    subject.apply(subject.proposal(commands, undefined), () => turns.push(0));
+    assert.deepEqual(turns.splice(0, turns.length, 0), [4, 4, 2]);
+  }
 });
 
 test('a full store stops creations but not deletions or sessions, and damaged data stops both', () => {

@@ -82,8 +82,8 @@ export const TREE_MUTANTS: readonly Mutant[] = [
       const listen = tree.listen.bind(tree);
       tree.listen = (listener) => {
         let held: TreeChange | undefined;
-        return listen((change) => {
-          if (held !== undefined) listener(held);
+        return listen((change, sent) => {
+          if (held !== undefined) listener(held, sent);
           held = change;
         });
       };

@@ -110,7 +110,7 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
   serve(): void {
     this.connectionHost.users.follow();
     this.host.follow(treeModule, (tree) => {
-      tree.listen((change) => this.changed(change));
+      tree.listen((change, sent) => this.changed(change, sent));
       this.isServing = true;
     });
   }
@@ -143,11 +143,11 @@ export class ZooKeeper implements RunningCapability, LeaderListener {
     for (const connection of this.connections) connection.destroy();
   }
 
-  private changed(change: TreeChange): void {
+  private changed(change: TreeChange, sent: (eventCount: number) => void): void {
     // Sessions read and watch this member's copy.
     if (this.connections.size > 0) this.host.service.hurry();
     if (change.kind === 'created' || change.kind === 'deleted' || change.kind === 'dataSet')
-      tellWatchers(this.watches, change);
+      sent(tellWatchers(this.watches, change));
     // What changed is unknown. Clients that connect again ask for what they missed.
     else if (change.kind === 'replaced')
       for (const connection of this.connections)

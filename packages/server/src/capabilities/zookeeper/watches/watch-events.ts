@@ -25,14 +25,14 @@ export interface EventReceiver extends WatchOwner {
 
 type NodeChange = Extract<TreeChange, { readonly kind: 'created' | 'deleted' | 'dataSet' }>;
 
-/** Tells everybody whom a change concerns. Must run before any answer that shows the change. */
-export function tellWatchers(table: WatchTable<EventReceiver>, change: NodeChange): void {
-  if (table.count === 0) return;
+/** Tells everybody whom a change concerns. Must run before any answer that shows the change. @returns how many they are */
+export function tellWatchers(table: WatchTable<EventReceiver>, change: NodeChange): number {
+  if (table.count === 0) return 0;
   const { kind, path, zxid, acl, parentAcl } = change;
-  tell(table, { kind: kind === 'dataSet' ? 'dataChanged' : kind, path, zxid, acl });
-  if (kind === 'dataSet' || path === '/') return;
+  const count = tell(table, { kind: kind === 'dataSet' ? 'dataChanged' : kind, path, zxid, acl });
+  if (kind === 'dataSet' || path === '/') return count;
   const parent = path.slice(0, path.lastIndexOf('/')) || '/';
-  tell(table, { kind: 'childrenChanged', path: parent, zxid, acl: parentAcl });
+  return count + tell(table, { kind: 'childrenChanged', path: parent, zxid, acl: parentAcl });
 }
 
 interface NodeEvent {
@@ -42,14 +42,16 @@ interface NodeEvent {
   readonly acl: Acl;
 }
 
-function tell(table: WatchTable<EventReceiver>, { kind, path, zxid, acl }: NodeEvent): void {
+function tell(table: WatchTable<EventReceiver>, { kind, path, zxid, acl }: NodeEvent): number {
   let frame: Uint8Array | undefined;
-  for (const watcher of table.fire(path, kind)) {
+  const watchers = table.fire(path, kind);
+  for (const watcher of watchers) {
     // The watch is used up all the same.
     if (!permits(acl, PERMISSION.read, watcher.identities)) continue;
     frame ??= eventFrame(kind, path, zxid);
     watcher.sendEvent(frame);
   }
+  return watchers.length;
 }
 
 /** An event as a frame, with its length. */
