@@ -123,6 +123,11 @@ export class Placements implements ModuleState<PlacementCommand, PlacementChange
     return this.byName.get(name);
   }
 
+  /** Whether the member stores the group's writes, or is about to. */
+  holds(member: string, name: string): boolean {
+    return this.byName.get(name)?.holders.includes(member) ?? true;
+  }
+
   isDrained(member: string): boolean {
     return this.drained.has(member);
   }

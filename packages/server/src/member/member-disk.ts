@@ -1,5 +1,7 @@
 /** Connects the floor of free disk to a member's directories, links, health and metrics. */
 import { type GroupNumber, groupNumber } from '@synod/consensus';
+import type { CoordinationMachine } from '@synod/coordination';
+import { placementsModule } from '@synod/coordination/groups/placements-module.ts';
 import type { DiskFigures } from '../base/disk/disk-api.ts';
 import { DISK_REMEDY, DiskFloor, describeFigures } from '../base/disk/disk-floor.ts';
 import { NEAR_FACTOR } from '../base/disk/limits.ts';
@@ -17,11 +19,19 @@ interface MemberDiskParts {
   readonly config: MemberConfig;
   readonly tuning: MemberTuning;
   readonly log: Log;
+  readonly machine: CoordinationMachine;
   readonly transport: PeerTransport;
   readonly metrics: { readonly families: MetricFamilies };
 }
 
-export function openDiskFloor({ config, tuning, log, transport, metrics }: MemberDiskParts): DiskFloor {
+export function openDiskFloor({
+  config,
+  tuning,
+  log,
+  machine,
+  transport,
+  metrics,
+}: MemberDiskParts): DiskFloor {
   const { name, dataDirectory, journalDirectory } = config;
   const disk = new DiskFloor({
     name,
@@ -29,6 +39,7 @@ export function openDiskFloor({ config, tuning, log, transport, metrics }: Membe
     directories: journalDirectory === undefined ? [dataDirectory] : [dataDirectory, journalDirectory],
     floorBytes: config.diskFloorBytes,
     space: tuning.diskSpace,
+    holds: (member, group) => machine.state(placementsModule).holds(member, group),
     isObserver: config.observe !== undefined,
     tellObservers(message) {
       for (const guest of transport.guests) transport.send(guest, 'call', message, DISK_GROUP);

@@ -27,7 +27,16 @@ function member(t: TestContext, name = 'm1', tell: (message: Uint8Array) => void
     world.measured++;
     return { totalBytes: 500 * MIB, freeBytes: world.freeBytes };
   };
-  const disk = new DiskFloor({ name, directories: [directory], floorBytes: undefined, log, tell, space });
+  const holds = (_member: string, group: string) => group !== 'elsewhere';
+  const disk = new DiskFloor({
+    name,
+    directories: [directory],
+    floorBytes: undefined,
+    log,
+    tell,
+    space,
+    holds,
+  });
   const leave = async (mebibytes: number): Promise<void> => {
     world.freeBytes = mebibytes * MIB;
     await disk.measure();
@@ -91,6 +100,16 @@ test("another member's floor counts while that member runs", async (t) => {
   for (const text of ['\x01{', '\x01[{}]', '\x01[null]', '\x02[]']) leader.disk.hear('3', Buffer.from(text));
   await leader.disk.measure();
   assert.equal(leader.disk.admit('jobs', 1, true), undefined);
+});
+
+test("another member's floor stops only the groups that it holds", async (t) => {
+  const leader = member(t);
+  await member(t, 'm2', (message) => leader.disk.hear('2', message)).leave(80);
+  const isAdmitted = (group: string | undefined) => leader.disk.admit(group, 1, true) === undefined;
+  assert.deepEqual([undefined, 'jobs', 'elsewhere'].map(isAdmitted), [false, false, true]);
+  assert.equal(leader.disk.shortage('elsewhere'), undefined);
+  await leader.leave(80);
+  assert.equal(isAdmitted('elsewhere'), false, 'its own disk counts for all that it writes');
 });
 
 test("a backup on the member's file system leaves the floor free", async (t) => {

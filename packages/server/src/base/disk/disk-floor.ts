@@ -38,6 +38,8 @@ export interface DiskFloorParts {
   readonly tell: (message: Uint8Array) => void;
   /** Sends the same to the observers that this one feeds, because their clients fill the members' disks too. */
   readonly tellObservers?: (message: Uint8Array) => void;
+  /** Whether another member, given by its id, keeps a copy of the group. If not, its disk does not stop the group. */
+  readonly holds: (member: string, group: string) => boolean;
   /** Its own disk stops only its own clients. */
   readonly isObserver?: boolean;
   /** In a worker: has the member watch the directory too. The member also keeps the reserve. */
@@ -49,6 +51,8 @@ export interface DiskFloorParts {
 /** One file system at one member. */
 interface Volume extends DiskFigures {
   readonly member: string;
+  /** The id of the member that told of it. Undefined: it is this member's. */
+  readonly teller?: string | undefined;
   /** The only group that writes there. Undefined: all do. */
   readonly group: string | undefined;
   /** Bytes that are on their way to it. */
@@ -164,7 +168,10 @@ export class DiskFloor implements HostDisk {
     try {
       const volumes = Array.from<Volume>(JSON.parse(Buffer.from(message.subarray(1)).toString()));
       if (!volumes.every((volume) => Number.isFinite(roomIn(volume)))) return;
-      this.told.set(member, { volumes, atMs: performance.now() });
+      this.told.set(member, {
+        volumes: volumes.map((volume) => ({ ...volume, teller: member })),
+        atMs: performance.now(),
+      });
     } catch {
       this.parts.log.debug('a peer sent figures of its disk that cannot be read', { peer: member });
     }
@@ -220,9 +227,13 @@ export class DiskFloor implements HostDisk {
     bytes: number,
     keptBytes: (floorBytes: number) => number,
   ): string | undefined {
+    const isHeld = ({ teller }: Volume): boolean =>
+      group === undefined || teller === undefined || this.parts.holds(teller, group);
     const full = this.volumes.find(
       (volume) =>
-        stores(volume, group) && volume.freeBytes - volume.dueBytes - bytes < keptBytes(volume.floorBytes),
+        stores(volume, group) &&
+        isHeld(volume) &&
+        volume.freeBytes - volume.dueBytes - bytes < keptBytes(volume.floorBytes),
     );
     if (full === undefined) return undefined;
     const rest = full.freeBytes > full.floorBytes ? ', so the writes under way do not fit' : '';
@@ -245,7 +256,10 @@ function isWorthTelling(volume: Volume): boolean {
 }
 
 function encodeVolumes(volumes: readonly Volume[]): Uint8Array {
-  return Buffer.concat([Buffer.of(FORMAT_VERSION), Buffer.from(JSON.stringify(volumes))]);
+  return Buffer.concat([
+    Buffer.of(FORMAT_VERSION),
+    Buffer.from(JSON.stringify(volumes.map(({ teller, ...told }) => told))),
+  ]);
 }
 
 export function describeFigures({ directory, freeBytes, floorBytes }: DiskFigures): string {

@@ -3,6 +3,7 @@
 import { flushCompileCache } from 'node:module';
 import { memberId } from '@synod/consensus';
 import { DEFAULT_LEADER_RANK } from '@synod/coordination';
+import { placementsModule } from '@synod/coordination/groups/placements-module.ts';
 import { Admission } from '../../../base/admission/admission.ts';
 import { DiskFloor } from '../../../base/disk/disk-floor.ts';
 import type { Log, LogFacts } from '../../../base/log/log.ts';
@@ -254,6 +255,7 @@ export class RunningWorker {
       floorBytes: diskFloorBytes,
       log: { debug: silent, info: silent, warn: silent, error: silent },
       tell: silent,
+      holds: (member, group) => this.cluster.machine.state(placementsModule).holds(member, group),
       watchedToo: (directory, group) => void this.parent.remote.watchDisk(directory, group).catch(silent),
     });
   }
