@@ -20,7 +20,7 @@ import { type OwnCall, OwnCallError, WaitingClient } from '../../host/own-calls.
 import { unreadiness } from '../../host/readiness.ts';
 import type { ActionCall, QueueMember } from './actions/action-call.ts';
 import { ACTIONS } from './actions/action-list.ts';
-import { runBurst } from './actions/bursts.ts';
+import { payForSends, runBurst } from './actions/bursts.ts';
 import { type BrokerHost, QueueBroker } from './broker/broker.ts';
 import type { GroupQuestion } from './broker/group-router.ts';
 import { catchUp, inTime, unavailable } from './broker/service-calls.ts';
@@ -172,6 +172,7 @@ export class QueueServer implements SqsFrontParts {
       };
       const carried = CARRIED_ACTIONS.get(action);
       try {
+        if (action.startsWith('Send')) await payForSends(call, input);
         if (carried !== undefined) return await runBurst(call, (one) => this.run(carried, one));
         return (await this.run(action, call, EVENT_ACTIONS.get(action))) ?? {};
       } finally {

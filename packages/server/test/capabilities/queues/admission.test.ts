@@ -3,11 +3,13 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { MessageShelf } from '@synod/coordination/queues/message-shelf.ts';
 import { until } from '@synod/network/test/until.ts';
+import { connect } from '@synod/sdk';
+import { Work } from '../../../src/base/admission/work.ts';
 import { QUEUES_A_STEP } from '../../../src/capabilities/queues/model/limits.ts';
 import { queueMember } from './queue-member.ts';
 import { TestTopic } from './topic-client.ts';
 
-const { client, host, services, untilWaiting } = await queueMember({ after });
+const { client, endpoint, host, services, untilWaiting } = await queueMember({ after });
 const { admission } = host;
 
 test('a client without memory left is throttled, and its receive takes no message', async () => {
@@ -62,6 +64,28 @@ test('a new queue goes to the group with the fewest, also after changes and dele
   assert.deepEqual(
     (Queues as { Groups: number[] }[]).flatMap(({ Groups }) => Groups),
     [1, 2, 1, 2],
+  );
+});
+
+test('a publish and a burst of sends pay for each message that they store', async (t) => {
+  const topic = await TestTopic.created(client);
+  const queues = await Promise.all(Array.from({ length: 3 }, () => client.queue()));
+  for (const queue of queues) await topic.subscribe(queue);
+  const synod = await connect(endpoint);
+  t.after(() => synod.close());
+  const queue = synod.queue<string>('paying', { format: 'text' });
+  await queue.send('first');
+  const { mock } = t.mock.method(Work.prototype, 'writeTurn');
+  await topic.publish('12345');
+  await synod.topic<string>(topic.name, { format: 'text' }).publish('123');
+  await Promise.all([queue.send('1234'), queue.send('12')]);
+  assert.deepEqual(
+    mock.calls.map((call) => call.arguments),
+    [
+      [15, 3],
+      [9, 3],
+      [6, 2],
+    ],
   );
 });
 

@@ -38,8 +38,11 @@ export interface SqsFrontParts {
 const KINDS = { sqs: kindsOf('sqs', /^ChangeMessageVisibility/), sns: kindsOf('sns') } as const;
 /** The answer to any other action must be sent, because the action has had its effect. */
 const READ = /^(Get|List|Describe|Peek)/;
-/** These wait in their client's window. A receive may last long, and an acknowledgement must not come too late. */
-const WRITE = /^(Send|Publish|Create|Purge|Set|Tag|Untag|Subscribe|Unsubscribe|Delete(Queue|Topic))/;
+/**
+ * These wait in their client's window. A publish does so once it knows its copies. A receive may last long, and an acknowledgement
+ * must not come too late.
+ */
+const WRITE = /^(Send|Create|Purge|Set|Tag|Untag|Subscribe|Unsubscribe|Delete(Queue|Topic))/;
 
 export class SqsFront {
   private readonly parts: SqsFrontParts;

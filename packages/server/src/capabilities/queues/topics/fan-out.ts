@@ -12,7 +12,7 @@ import { topicsModule } from '@synod/coordination/topics/topics-module.ts';
 import { digestOf } from '../actions/action-call.ts';
 import { strandOf } from '../actions/send.ts';
 import type { QueueAddress, QueueBroker } from '../broker/broker.ts';
-import { isBinary, type MessageAttribute } from '../model/message-attributes.ts';
+import { bytesOfAttributes, isBinary, type MessageAttribute } from '../model/message-attributes.ts';
 import {
   encodeContent,
   type MessageContent,
@@ -51,6 +51,7 @@ export async function fanOut(
 ): Promise<readonly AcceptedMessage[]> {
   const { broker, settings } = call.member;
   const matches = await matching(call, topic, messages);
+  await payForCopies(call, messages, matches);
   const addresses = new Map<StoredSubscription, QueueAddress>();
   for (const subscription of new Set(matches.flat())) {
     const queue = broker.named(subscription.queue);
@@ -119,6 +120,21 @@ export async function commitPublications(
     'RequestThrottled',
     'The group of this topic remembers too many recent calls. Publish more slowly.',
   );
+}
+
+/** Waits until the client's window has room for the copies. Each is a row in memory until the group has stored it. */
+async function payForCopies(
+  { work }: TopicCall,
+  messages: readonly TopicMessage[],
+  matches: readonly (readonly StoredSubscription[])[],
+): Promise<void> {
+  let [bytes, copies] = [0, 0];
+  for (const [at, { body, attributes }] of messages.entries()) {
+    const count = Math.max(matches[at]?.length ?? 0, 1);
+    bytes += count * (body.length + bytesOfAttributes(attributes));
+    copies += count;
+  }
+  await work?.writeTurn(bytes, copies);
 }
 
 /** Resolves to the subscriptions that take each message. */
