@@ -16,10 +16,14 @@ const FREE_SHARE = 0.75;
 const FULL_SHARE = 0.8;
 /** Memory counts only as far as this part of it is objects and buffers. The allocator can use the rest again. */
 const LIVE_PART = 0.6;
+/** The next sample comes before data that arrives at this rate could fill the memory, and at least once in the interval. */
+const FILLING_BYTES_A_MS = 512 * 1024;
 const SAMPLE_MS = 1_000;
-/** The least of so many samples counts. So garbage and requests under way do not. */
-const SAMPLES = 5;
-/** A member that takes no writes makes too little garbage for a collection. So it forces one at this interval. */
+/** The warning and the metric show the least sample of this time. So they leave out garbage and short peaks. */
+const REPORTED_MS = 5_000;
+/** Only a collection tells garbage from data, and it holds the thread. So the next one waits until this share has been added. */
+const COLLECTION_SHARE = 0.05;
+/** A member that takes no writes adds too little for that. Its pauses between collections double, up to this. */
 const COLLECTION_MS = 30_000;
 
 export interface MemoryWatchParts {
@@ -32,36 +36,53 @@ export interface MemoryWatchParts {
   readonly log: Pick<Log, 'info' | 'warn'>;
 }
 
+interface Sample {
+  readonly atMs: number;
+  /** Of the limit, what may be stored data. Garbage is part of it. */
+  readonly share: number;
+  /** Of the limit, the objects and buffers. */
+  readonly liveShare: number;
+}
+
 export class MemoryWatch {
   isFull = false;
   private readonly parts: MemoryWatchParts;
-  private readonly shares: number[] = [];
+  /** Oldest first. */
+  private samples: Sample[] = [];
   private privateBytes = 0;
   private nextSampleMs = 0;
   private nextCollectionMs = 0;
+  /** The least `liveShare` since the last forced collection. */
+  private collectedShare = 0;
+  /** When `isFull` last changed. */
+  private changedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: MemoryWatchParts) {
     this.parts = parts;
   }
 
   private get share(): number {
-    return this.shares.length < SAMPLES ? 0 : Math.min(...this.shares);
+    return this.samples.length === 0 ? 0 : Math.min(...this.samples.map(({ share }) => share));
   }
 
   async tick(nowMs: number): Promise<void> {
     if (nowMs < this.nextSampleMs) return;
     this.nextSampleMs = Number.POSITIVE_INFINITY;
-    if (this.share >= (this.isFull ? FREE_SHARE : FULL_SHARE) && nowMs >= this.nextCollectionMs) {
+    const threshold = this.isFull ? FREE_SHARE : FULL_SHARE;
+    let sample = await this.sample(nowMs);
+    const hasGrown = !this.isFull && sample.liveShare >= this.collectedShare + COLLECTION_SHARE;
+    if (sample.share < threshold) this.judge(false, nowMs);
+    else if (hasGrown || nowMs >= this.nextCollectionMs) {
       await this.parts.collectGarbage().catch(() => {});
-      await this.sample();
-      this.judge(this.share >= (this.isFull ? FREE_SHARE : FULL_SHARE));
-      // Data that has nearly filled the memory may fill it at any moment.
-      this.nextCollectionMs = !this.isFull && this.share >= WARNING_SHARE ? nowMs : nowMs + COLLECTION_MS;
-    } else {
-      await this.sample();
-      this.judge(this.isFull && this.share >= FREE_SHARE);
+      this.samples = [];
+      sample = await this.sample(nowMs);
+      this.collectedShare = sample.liveShare;
+      this.judge(sample.share >= threshold, nowMs);
+      this.nextCollectionMs = nowMs + Math.min(nowMs - this.changedMs + SAMPLE_MS, COLLECTION_MS);
     }
-    this.nextSampleMs = nowMs + SAMPLE_MS;
+    this.collectedShare = Math.min(this.collectedShare, sample.liveShare);
+    const fillingMs = ((FULL_SHARE - sample.share) * this.parts.limitBytes) / FILLING_BYTES_A_MS;
+    this.nextSampleMs = nowMs + (this.isFull ? SAMPLE_MS : Math.min(fillingMs, SAMPLE_MS));
   }
 
   findings(): HealthFinding[] {
@@ -97,23 +118,28 @@ export class MemoryWatch {
     return `${figures}, but its heap is near the limit that NODE_OPTIONS=--max-old-space-size=MIB sets`;
   }
 
-  private async sample(): Promise<void> {
+  private async sample(atMs: number): Promise<Sample> {
     const { measure, heldBytes, limitBytes } = this.parts;
     const uses = await measure();
     const sum = (field: keyof MemoryUse): number => uses.reduce((total, use) => total + use[field], 0);
     this.privateBytes = sum('privateBytes');
     const storedBytes = Math.min(this.privateBytes, sum('liveBytes') / LIVE_PART) - heldBytes();
-    this.shares.push(Math.max(storedBytes / limitBytes, ...uses.map(({ heapShare }) => heapShare)));
-    if (this.shares.length > SAMPLES) this.shares.shift();
+    const shareOf = (bytes: number): number =>
+      Math.max(bytes / limitBytes, ...uses.map(({ heapShare }) => heapShare));
+    const sample = { atMs, share: shareOf(storedBytes), liveShare: shareOf(sum('liveBytes')) };
+    this.samples = [...this.samples.filter((earlier) => earlier.atMs > atMs - REPORTED_MS), sample];
+    return sample;
   }
 
-  private judge(isFull: boolean): void {
+  private judge(isFull: boolean, nowMs: number): void {
+    if (isFull === this.isFull) return;
     const { log } = this.parts;
-    if (isFull && !this.isFull)
+    if (isFull)
       log.warn(`the memory is full, and no member takes more data: ${this.figures}`, {
         'what-to-do': HOW_TO_FREE_MEMORY,
       });
-    if (!isFull && this.isFull) log.info('the memory has room again');
+    else log.info('the memory has room again');
     this.isFull = isFull;
+    this.changedMs = nowMs;
   }
 }

@@ -255,10 +255,8 @@ export class ServingMember {
       limitBytes: memoryLimitOf(config),
       measure: async () => [await memoryUse(), ...((await this.workers?.memoryUses()) ?? [])],
       heldBytes: () => this.host.admission.clientBytes,
-      collectGarbage: () => {
-        this.workers?.tellAll((worker) => worker.collectGarbage());
-        return collectGarbage();
-      },
+      collectGarbage: async () =>
+        void (await Promise.all([this.workers?.collectGarbage(), collectGarbage()])),
       log,
     });
     watch.addMetrics(metrics.families);

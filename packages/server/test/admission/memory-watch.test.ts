@@ -4,7 +4,15 @@ import { test } from 'node:test';
 import { MemoryWatch } from '../../src/member/memory-watch.ts';
 
 function watched() {
-  const world = { privateBytes: 0, liveBytes: 0, heapShare: 0, held: 0, garbage: 0, nowMs: 0 };
+  const world = {
+    privateBytes: 0,
+    liveBytes: 0,
+    heapShare: 0,
+    held: 0,
+    garbage: 0,
+    nowMs: 0,
+    collections: 0,
+  };
   const watch = new MemoryWatch({
     limitBytes: 1_000,
     // The member, and a worker.
@@ -15,6 +23,7 @@ function watched() {
     heldBytes: () => world.held,
     collectGarbage: async () => {
       world.garbage = 0;
+      world.collections++;
     },
     log: { info() {}, warn() {} },
   });
@@ -28,7 +37,7 @@ function watched() {
     assert.equal(finding?.severity === 'failure', watch.isFull);
     return finding?.severity ?? 'fine';
   };
-  return { watch, after };
+  return { watch, after, world };
 }
 
 test('AD8 it warns, then refuses, and takes writes again once data is deleted', async () => {
@@ -41,17 +50,37 @@ test('AD8 it warns, then refuses, and takes writes again once data is deleted', 
   assert.equal(await after(30, {}), 'fine');
 });
 
-test('data that fills the memory just after a collection is noticed within seconds', async () => {
-  const { after } = watched();
-  assert.equal(await after(6, { privateBytes: 750, liveBytes: 400, garbage: 200 }), 'warning');
-  assert.equal(await after(6, { liveBytes: 600 }), 'failure');
-});
-
-test('a peak, garbage, and answers under way are not stored data', async () => {
+test('AD8 a fast writer is refused at the first sample that finds the memory full', async () => {
   const { after } = watched();
   await after(9, { privateBytes: 300, liveBytes: 200 });
-  assert.equal(await after(3, { privateBytes: 850, liveBytes: 700 }), 'fine');
-  assert.equal(await after(9, { held: 400 }), 'fine');
+  assert.equal(await after(1, { privateBytes: 720, liveBytes: 600 }), 'failure');
+});
+
+test('AD8 writes resume within seconds after a peak', async () => {
+  const { after } = watched();
+  assert.equal(await after(1, { privateBytes: 850, liveBytes: 700 }), 'failure');
+  assert.equal(await after(1, { liveBytes: 200, garbage: 500 }), 'fine');
+});
+
+test('a member near its limit forces few collections, whether it is full or not', async () => {
+  const { after, world } = watched();
+  await after(1, { privateBytes: 750, liveBytes: 420, garbage: 20 });
+  assert.equal(await after(20, { garbage: 20 }), 'warning');
+  assert.equal(world.collections, 1);
+  assert.equal(await after(120, { liveBytes: 600 }), 'failure');
+  assert.equal(world.collections, 9);
+});
+
+test('data that fills the memory just after a collection is noticed at once', async () => {
+  const { after } = watched();
+  assert.equal(await after(6, { privateBytes: 750, liveBytes: 400, garbage: 200 }), 'warning');
+  assert.equal(await after(1, { liveBytes: 600 }), 'failure');
+});
+
+test('garbage and answers under way are not stored data', async () => {
+  const { after } = watched();
+  await after(9, { privateBytes: 300, liveBytes: 200 });
+  assert.equal(await after(9, { privateBytes: 850, liveBytes: 700, held: 400 }), 'fine');
   assert.equal(await after(9, { held: 0, liveBytes: 200, garbage: 500 }), 'fine');
 });
 

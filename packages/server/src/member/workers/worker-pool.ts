@@ -210,6 +210,13 @@ export class WorkerPool implements Protocol {
     return answers.filter((answer) => answer !== undefined);
   }
 
+  /** Resolves when the workers that answer have done so. */
+  async collectGarbage(): Promise<void> {
+    await Promise.all(
+      this.workers.map(({ process }) => process.channel && inTime(process.channel.remote.collectGarbage())),
+    );
+  }
+
   private rows(): MirroredRow[] {
     return [...MIRRORED_TABLES].flatMap((table) =>
       Array.from(this.parts.backend.scan(table, {}), ({ key, value }) => [table, key, value] as const),
