@@ -1,0 +1,153 @@
+/** What a write causes besides itself: events, copies, and memory that stays. */
+import assert from 'node:assert/strict';
+import { mock } from 'node:test';
+import type { Command } from '@synod/coordination';
+import { WATCH_CATCH_UP_ROWS_A_TURN } from '@synod/coordination/limits.ts';
+import { Topics } from '@synod/coordination/topics/topics-module.ts';
+import { treeModule } from '@synod/coordination/tree/tree-module.ts';
+import { zkSessionId } from '@synod/coordination/tree/znode.ts';
+import { WatchWorld, watch } from '../../../coordination/test/keys/watches/watch-world.ts';
+import { MachineUnderTest } from '../../../coordination/test/machine/machine-under-test.ts';
+import { create, set } from '../../../coordination/test/zookeeper/tree-client.ts';
+import { WINDOW_WEIGHT_MAX } from '../../../server/src/base/admission/limits.ts';
+import {
+  type EventReceiver,
+  tellWatchers,
+} from '../../../server/src/capabilities/zookeeper/watches/watch-events.ts';
+import { WATCH, WatchTable } from '../../../server/src/capabilities/zookeeper/watches/watch-table.ts';
+import { MemoryWatch } from '../../../server/src/member/memory-watch.ts';
+import { queueMember } from '../../../server/test/capabilities/queues/queue-member.ts';
+import { TestTopic } from '../../../server/test/capabilities/queues/topic-client.ts';
+import type { CostRow } from '../row.ts';
+
+const MIB = 2 ** 20;
+const BURST = 200;
+
+export const ROWS: readonly CostRow[] = [
+  {
+    name: 'watches: a burst of puts',
+    of: 'watchers',
+    n: 200,
+    run(n, meter) {
+      const world = new WatchWorld();
+      let events = 0;
+      const stream = world.hub.openStream({
+        events: (_id, _revision, { length }) => {
+          events += length;
+        },
+        compacted() {},
+        progress() {},
+      });
+      for (let at = 0; at < n; at++) stream.create(watch('a', { to: 'b' }));
+      for (let at = 0; at < BURST; at++) world.change([`a${at}`, 'x']);
+      let most = events;
+      while (world.hub.hasWork) {
+        const before = events;
+        world.hub.catchUp(WATCH_CATCH_UP_ROWS_A_TURN);
+        most = Math.max(most, events - before);
+      }
+      assert.equal(events, n * BURST);
+      meter.note('events in a turn', most);
+    },
+  },
+  {
+    name: 'watches: an event beside a replay on its stream',
+    of: 'replayed revisions',
+    n: 300,
+    run(n, meter) {
+      const world = new WatchWorld([1], { rowsAStepMax: 10 });
+      const { stream } = world;
+      for (let at = 0; at < n; at++) world.change(['a', 'x']);
+      const live = stream.clients.get(stream.create(watch('b'))!)!;
+      stream.create(watch('a', { startRevision: 2 }));
+      world.hub.catchUp(10);
+      world.change(['b', 'x']);
+      let turns = 0;
+      for (; live.received === 0; turns++) {
+        stream.drain(1);
+        world.hub.catchUp(10);
+      }
+      meter.note('turns', turns);
+    },
+  },
+  {
+    name: 'zookeeper: a burst of writes, and a multi',
+    of: 'watchers',
+    n: 200,
+    run(n, meter) {
+      const subject = new MachineUnderTest();
+      const session = zkSessionId('1'.padStart(16, '0'));
+      const origin = {
+        module: 'tree',
+        session,
+        attachment: 1,
+        timeMs: 1,
+        identities: [],
+        enforcesQuotas: false,
+      } as const;
+      subject.run({ module: 'versions', kind: 'raise', version: 2 });
+      subject.run({ module: 'tree', kind: 'createSession', session, password: 'p', timeoutMs: 4_000 });
+      subject.run({ ...origin, kind: 'write', operation: create('/a') });
+      const table = new WatchTable<EventReceiver>();
+      const turns = [0];
+      const sendEvent = (): void => void turns[turns.length - 1]!++;
+      for (let at = 0; at < n; at++) table.add('/a', { identities: [], sendEvent }, WATCH.persistent);
+      subject.machine.state(treeModule).listen((change, sent) => {
+        if (change.kind === 'dataSet') sent(tellWatchers(table, change));
+      });
+      const operations = Array.from({ length: BURST }, () => set('/a'));
+      const writes = operations.map((operation): Command => ({ ...origin, kind: 'write', operation }));
+      subject.apply(subject.proposal([...writes, { ...origin, kind: 'multi', operations }], undefined), () =>
+        turns.push(0),
+      );
+      assert.equal(
+        turns.reduce((sum, events) => sum + events),
+        2 * n * BURST,
+      );
+      meter.note('events in a turn', Math.max(...turns));
+    },
+  },
+  {
+    name: 'topics: a publish',
+    of: 'subscribed queues',
+    n: 4,
+    async run(n, meter) {
+      const { client, host } = await queueMember(meter);
+      const topic = await TestTopic.created(client);
+      for (let at = 0; at < n; at++) await topic.subscribe(await client.queue());
+      const { apply } = Topics.prototype;
+      let weight = 0;
+      const applying = mock.method(
+        Topics.prototype,
+        'apply',
+        function (this: Topics, ...given: Parameters<typeof apply>) {
+          weight = host.admission.outstanding['writeWeight']!;
+          return apply.apply(this, given);
+        },
+      );
+      meter.after(() => applying.mock.restore());
+      await topic.publish('x');
+      meter.note('copies that a full window lets in', (n * WINDOW_WEIGHT_MAX) / weight);
+    },
+  },
+  {
+    name: 'memory: a writer fills 512 MiB',
+    of: 'MiB a second',
+    n: 20,
+    async run(n, meter) {
+      let bytes = 100 * MIB;
+      const memory = new MemoryWatch({
+        limitBytes: 512 * MIB,
+        measure: async () => [{ privateBytes: bytes, liveBytes: bytes, heapShare: 0 }],
+        heldBytes: () => 0,
+        collectGarbage: async () => {},
+        log: { info() {}, warn() {} },
+      });
+      for (let nowMs = 0; !memory.isFull; nowMs += 100) {
+        bytes += (n * MIB) / 10;
+        await memory.tick(nowMs);
+      }
+      meter.note('MiB at the alarm', bytes / MIB);
+    },
+  },
+];
