@@ -112,6 +112,8 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
     const { kind, reason } = handshakeFailure(error, code);
     const remedy = kind === NO_CERTIFICATE ? config.missingCertificateRemedy : undefined;
     onRefused(socket.remoteAddress ?? 'unknown', { kind, reason: remedy ? `${reason}. ${remedy}` : reason });
+    // Node only reports a handshake that has timed out.
+    socket.destroy();
   });
   const refuse = (socket: TLSSocket, failure: HandshakeFailure): void => {
     onRefused(socket.remoteAddress ?? 'unknown', failure);

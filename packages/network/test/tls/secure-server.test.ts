@@ -2,12 +2,17 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { type AddressInfo, connect as connectPlain } from 'node:net';
+import { type AddressInfo, connect as connectPlain, Socket } from 'node:net';
 import { text as textOf } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { type ConnectionOptions, connect, createSecureContext, TLSSocket } from 'node:tls';
 import type { Dns } from '../../src/dns/dns.ts';
-import { HANDSHAKES_MAX, HELLOS_A_TURN, PIECE_BYTES_MAX } from '../../src/tls/limits.ts';
+import {
+  HANDSHAKE_TIMEOUT_MS,
+  HANDSHAKES_MAX,
+  HELLOS_A_TURN,
+  PIECE_BYTES_MAX,
+} from '../../src/tls/limits.ts';
 import { SecureDialer } from '../../src/tls/secure-dialer.ts';
 import { createSecureServer } from '../../src/tls/secure-server.ts';
 import type { TlsConfig } from '../../src/tls/tls-config.ts';
@@ -309,6 +314,22 @@ test('T12 connections that wait for DNS end when handshakes are abandoned', LIMI
   await asked.until((host) => host === 'slow.test');
   abandonHandshakes();
   assert.equal((await ended).text, '');
+});
+
+test('T11 a handshake that has timed out is closed', LIMIT, async (t) => {
+  const { port, refused } = await world(t);
+  const timers = t.mock.method(
+    TLSSocket.prototype,
+    'setTimeout',
+    function (this: TLSSocket, _: number, late: () => void) {
+      return Socket.prototype.setTimeout.call(this, 1, late);
+    },
+  );
+  const socket = connectPlain(port, '127.0.0.1').resume();
+  socket.write('ruok');
+  await once(socket, 'close');
+  assert.equal(timers.mock.calls[0]!.arguments[0], HANDSHAKE_TIMEOUT_MS);
+  assert.equal(refused.all.length, 1);
 });
 
 test('T11 silent connections of one address make way for a newcomer', LIMIT, async (t) => {
