@@ -69,7 +69,7 @@ export const LEASES_A_CHECKPOINT_MAX = 1_000;
 /** How long to wait before an expired lease is revoked again after a failure. */
 export const LEASE_EXPIRY_RETRY_MS = 3_000;
 
-/** Expired leases revoked per tick, so that many expiries at once do not delay clients. */
+/** Expired leases in one batch, so that many expiries at once do not delay clients. */
 export const LEASE_EXPIRIES_A_TICK = 500;
 
 // Tree

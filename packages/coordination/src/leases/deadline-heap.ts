@@ -35,6 +35,10 @@ export class DeadlineHeap<Value> {
     return this.items[0];
   }
 
+  has(item: HeapItem<Value>): boolean {
+    return item.place !== NOT_IN_HEAP && this.items[item.place] === item;
+  }
+
   /** Adds an item with a time, or changes its time. */
   place(item: HeapItem<Value>, atMs: number): void {
     item.atMs = atMs;

@@ -17,6 +17,7 @@ import { LEASE_EXPIRY_RETRY_MS, LEASES_A_CHECKPOINT_MAX } from '../limits.ts';
 import type { LeaseChange } from '../state/state-changes.ts';
 import type { LeaseId } from '../state/values.ts';
 import { DeadlineHeap, type HeapItem, heapItem, isPlaced } from './deadline-heap.ts';
+import { type Expiring, ExpiryQueue } from './expiry-queue.ts';
 import type { LeaseCommand, LeaseFacts } from './lease-commands.ts';
 
 export type LeaseRenewal =
@@ -35,7 +36,7 @@ export type ExpiryCommand = Extract<LeaseCommand, { readonly cause: 'expired' }>
 
 type GrantFacts = Pick<LeaseFacts, 'id' | 'ttlSeconds' | 'grantNumber'>;
 
-class RunningLease {
+class RunningLease implements Expiring<RunningLease> {
   readonly id: LeaseId;
   readonly ttlSeconds: number;
   readonly grantNumber: number;
@@ -52,9 +53,7 @@ class RunningLease {
   logged: 'full' | 'partial' | 'clearing' = 'full';
   /** The sequence of the last checkpoint with this lease in this leadership. 0: none. Monotonic. */
   lastSequence = 0;
-  /** Its expiry was created in this leadership. It may end at any moment, so it cannot be renewed any more. Monotonic. */
-  expiring = false;
-  /** Its position among the expiries, at or before the deadline. A renewal does not move it, `dueExpiries` does. */
+  isExpiring = false;
   readonly expiry: HeapItem<RunningLease> = heapItem(this);
   /** Its position among the checkpoints, at or before `checkpointDueMs`. Not in the heap if the lease ends before. */
   readonly checkpoint: HeapItem<RunningLease> = heapItem(this);
@@ -64,6 +63,10 @@ class RunningLease {
     this.ttlSeconds = ttlSeconds;
     this.grantNumber = grantNumber;
     this.deadlineMs = deadlineMs;
+  }
+
+  get lifetimeMs(): number {
+    return this.ttlSeconds * 1000;
   }
 }
 
@@ -93,7 +96,7 @@ export class LeaseClock {
   private lastGrantNumber = 0;
   /** All leases while the clock runs, otherwise empty. */
   private readonly leases = new Map<LeaseId, RunningLease>();
-  private readonly expiries = new DeadlineHeap<RunningLease>();
+  private readonly expiries = new ExpiryQueue<RunningLease>();
   private readonly checkpoints = new DeadlineHeap<RunningLease>();
 
   constructor(options: LeaseClockOptions) {
@@ -152,7 +155,7 @@ export class LeaseClock {
   renew(id: LeaseId, nowMs: number): LeaseRenewal {
     if (this.epoch === undefined) return { kind: 'notLeading' };
     const lease = this.leases.get(id);
-    if (lease === undefined || lease.expiring) return { kind: 'notFound' };
+    if (lease === undefined || lease.isExpiring) return { kind: 'notFound' };
     if (lease.logged !== 'full') {
       // Delays the next checkpoint, which would otherwise come between this command and the renewal that waits for it.
       this.scheduleCheckpoint(lease, nowMs);
@@ -163,31 +166,20 @@ export class LeaseClock {
         command: this.checkpointOf([{ id, remainingSeconds: 0 }]),
       };
     }
-    lease.deadlineMs = Math.max(lease.deadlineMs, nowMs + lease.ttlSeconds * 1000);
+    lease.deadlineMs = Math.max(lease.deadlineMs, nowMs + lease.lifetimeMs);
     this.scheduleCheckpoint(lease, nowMs);
     return { kind: 'renewed', ttlSeconds: lease.ttlSeconds };
   }
 
   /**
-   * The expiries to submit now, at most `countMax`, longest overdue first. Each lease's expiry is returned once. If
+   * The expiries to submit now, at most `countMax`. Each lease's expiry is returned once. If
    * the command gets no result, call `expiryFailed`, and it is returned again.
    */
   dueExpiries(nowMs: number, countMax: number): ExpiryCommand[] {
-    const commands: ExpiryCommand[] = [];
-    while (commands.length < countMax) {
-      const item = this.expiries.first();
-      if (item === undefined || item.atMs > nowMs) break;
-      const lease = item.value;
-      if (!lease.expiring && lease.deadlineMs > nowMs) {
-        this.expiries.place(item, lease.deadlineMs);
-        continue;
-      }
-      this.expiries.remove(item);
+    return this.expiries.takeDue(nowMs, countMax).map((lease) => {
       this.checkpoints.remove(lease.checkpoint);
-      lease.expiring = true;
-      commands.push(this.expiryOf(lease));
-    }
-    return commands;
+      return this.expiryOf(lease);
+    });
   }
 
   /**
@@ -196,7 +188,7 @@ export class LeaseClock {
    */
   expiryFailed(id: LeaseId, nowMs: number): void {
     const lease = this.leases.get(id);
-    if (lease?.expiring) this.expiries.place(lease.expiry, nowMs + LEASE_EXPIRY_RETRY_MS);
+    if (lease?.isExpiring) this.expiries.place(lease, nowMs + LEASE_EXPIRY_RETRY_MS);
   }
 
   /** A checkpoint of the leases that are due for one. There may be more: call it again until it returns undefined. */
@@ -241,7 +233,7 @@ export class LeaseClock {
     const lease = new RunningLease(facts, nowMs + leftMs);
     this.lastGrantNumber = Math.max(this.lastGrantNumber, facts.grantNumber);
     this.leases.set(facts.id, lease);
-    this.expiries.place(lease.expiry, lease.deadlineMs);
+    this.expiries.place(lease, lease.deadlineMs);
     this.scheduleCheckpoint(lease, nowMs);
     return lease;
   }
@@ -250,7 +242,7 @@ export class LeaseClock {
     const lease = this.leases.get(id);
     if (lease === undefined) return;
     this.leases.delete(id);
-    this.expiries.remove(lease.expiry);
+    this.expiries.remove(lease);
     this.checkpoints.remove(lease.checkpoint);
   }
 

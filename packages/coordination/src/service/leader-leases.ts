@@ -5,13 +5,14 @@
  */
 import { type ReplicaApi, unreachable } from '@synod/consensus';
 import type { Access } from '../auth/auth-commands.ts';
-import { announcement, LeaseClock } from '../leases/lease-clock.ts';
+import { announcement, type ExpiryCommand, LeaseClock } from '../leases/lease-clock.ts';
 import type { LeaseCommand } from '../leases/lease-commands.ts';
 import type { CommandResult } from '../machine/commands.ts';
 import type { Machine } from '../machine/machine-api.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import type { LeaseChange } from '../state/state-changes.ts';
 import type { LeaseId } from '../state/values.ts';
+import { ExpiryBatches } from './expiry-batches.ts';
 import { confirmLeadership, type LeaderCalls } from './leader-calls.ts';
 import {
   decodeRenewQuestion,
@@ -35,7 +36,7 @@ export interface LeaderLeasesParts {
   readonly extensionMs: number;
   /** How often the log gets the remaining time of a long lease. */
   readonly checkpointIntervalMs: number;
-  /** The most leases to revoke per tick. */
+  /** The most expiries in a batch. */
   readonly expiriesATick: number;
   /** For answers about leases with very many keys. */
   readonly pieces: PieceQueue;
@@ -48,6 +49,10 @@ type Answer = (payload: Uint8Array | undefined) => void;
 export class LeaderLeases {
   private readonly parts: LeaderLeasesParts;
   private readonly clock: LeaseClock;
+  private readonly expiries = new ExpiryBatches<ExpiryCommand>(
+    (untilMs) => this.clock.dueExpiries(untilMs, this.parts.expiriesATick),
+    (command, done) => this.expire(command, done),
+  );
   /** The epoch in which this member leads. Undefined: it does not lead. Written by `roleChanged`. */
   private leadingEpoch: number | undefined;
   /** The announcement failed and is repeated at the next tick. */
@@ -91,19 +96,20 @@ export class LeaderLeases {
       this.announce(this.leadingEpoch);
     }
     if (!this.clock.isRunning) return;
-    const nowMs = this.parts.nowMs();
-    for (const command of this.clock.dueExpiries(expiryMs, this.parts.expiriesATick)) {
-      if (command.kind !== 'revoke') continue;
-      this.parts.submit(command, (result) => {
-        if (result.kind === 'leaseRevoked') this.expiredCount++;
-        // An alarm may stop the command for a while.
-        const isStopped = result.kind === 'failure' && result.reason.code === 'corrupt';
-        if (result.kind === 'serviceFailure' || isStopped)
-          this.clock.expiryFailed(command.id, this.parts.nowMs());
-      });
-    }
-    const checkpoint = this.clock.dueCheckpoint(nowMs);
+    this.expiries.tick(expiryMs);
+    const checkpoint = this.clock.dueCheckpoint(this.parts.nowMs());
     if (checkpoint !== undefined) this.parts.submit(checkpoint, () => {});
+  }
+
+  private expire(command: ExpiryCommand, done: (isAnswered: boolean) => void): void {
+    this.parts.submit(command, (result) => {
+      if (result.kind === 'leaseRevoked') this.expiredCount++;
+      // An alarm may stop the command for a while.
+      const isStopped = result.kind === 'failure' && result.reason.code === 'corrupt';
+      const hasFailed = result.kind === 'serviceFailure' || isStopped;
+      if (hasFailed) this.clock.expiryFailed(command.id, this.parts.nowMs());
+      done(!hasFailed);
+    });
   }
 
   /** Announces this leadership in the log, then starts the clock. Tries again if that fails. */

@@ -6,10 +6,11 @@
 import { ByteReader, ByteWriter, readHexId, writeHexId } from '@synod/consensus';
 import { ZNODES_A_REAP_MAX } from '../limits.ts';
 import type { ClusterTime } from '../state/cluster-time.ts';
-import { SessionClock } from '../tree/session-clock.ts';
+import { type ExpireSessionCommand, SessionClock } from '../tree/session-clock.ts';
 import type { Tree } from '../tree/tree.ts';
 import type { TreeChange, TreeCommand, TreeResult } from '../tree/tree-commands.ts';
 import { type ZkSessionId, zkSessionId } from '../tree/znode.ts';
+import { ExpiryBatches } from './expiry-batches.ts';
 import { confirmLeadership, type LeaderCalls, type LeadershipParts } from './leader-calls.ts';
 import { METHOD } from './peer-calls.ts';
 
@@ -30,6 +31,15 @@ export interface LeaderSessionsParts extends LeadershipParts {
 export class LeaderSessions {
   private readonly parts: LeaderSessionsParts;
   private readonly clock = new SessionClock();
+  private readonly expiries = new ExpiryBatches<ExpireSessionCommand>(
+    (untilMs) => this.clock.dueExpiries(untilMs, this.parts.expiriesATick),
+    (command, done) =>
+      this.parts.submit(command, (result) => {
+        if (result?.kind === 'sessionEnded') this.expiredCount++;
+        if (result === undefined) this.clock.expiryFailed(command, this.parts.nowMs());
+        done(result !== undefined);
+      }),
+  );
   /** The epoch in which this member leads. Undefined: it does not lead. Written by `roleChanged`. */
   private leadingEpoch: number | undefined;
   private isAnnouncing = false;
@@ -67,16 +77,11 @@ export class LeaderSessions {
 
   /** Submits the commands that are due. @param expiryMs see `ExpiryTime` */
   tick(expiryMs: number = this.parts.nowMs()): void {
-    const { tree, nowMs, expiriesATick } = this.parts;
+    const { tree, nowMs } = this.parts;
     if (this.leadingEpoch === undefined) return;
     if (!this.clock.isRunning) {
       if (tree.sessionCount > 0 && !this.isAnnouncing) this.announce(this.leadingEpoch);
-    } else
-      for (const command of this.clock.dueExpiries(expiryMs, expiriesATick))
-        this.parts.submit(command, (result) => {
-          if (result?.kind === 'sessionEnded') this.expiredCount++;
-          if (result === undefined) this.clock.expiryFailed(command, nowMs());
-        });
+    } else this.expiries.tick(expiryMs);
     if (tree.hasReapable) this.reap(nowMs());
   }
 

@@ -7,7 +7,8 @@
  * and there are no checkpoints. The caller has the same duties as with the lease clock.
  */
 import { assert } from '@synod/consensus';
-import { DeadlineHeap, type HeapItem, heapItem } from '../leases/deadline-heap.ts';
+import { type HeapItem, heapItem } from '../leases/deadline-heap.ts';
+import { type Expiring, ExpiryQueue } from '../leases/expiry-queue.ts';
 import { LEASE_EXPIRY_RETRY_MS } from '../limits.ts';
 import type { TreeCommand } from './tree-commands.ts';
 import type { ZkSessionFacts } from './tree-reading.ts';
@@ -15,18 +16,20 @@ import type { ZkSessionId } from './znode.ts';
 
 export type ExpireSessionCommand = Extract<TreeCommand, { readonly kind: 'expireSession' }>;
 
-class RunningSession {
+class RunningSession implements Expiring<RunningSession> {
   readonly facts: ZkSessionFacts;
   /** The session ends no earlier than this. Monotonic within an attachment and leadership. */
   deadlineMs: number;
-  /** Its expiry was created, so it may end at any moment and cannot be renewed any more. Monotonic. */
   isExpiring = false;
-  /** Its position among the expiries, at or before the deadline. A renewal does not move it, `dueExpiries` does. */
   readonly expiry: HeapItem<RunningSession> = heapItem(this);
 
   constructor(facts: ZkSessionFacts, deadlineMs: number) {
     this.facts = facts;
     this.deadlineMs = deadlineMs;
+  }
+
+  get lifetimeMs(): number {
+    return this.facts.timeoutMs;
   }
 }
 
@@ -34,7 +37,7 @@ export class SessionClock {
   /** The epoch in which this member leads. Undefined while the clock does not run. */
   private epoch: number | undefined;
   private readonly sessions = new Map<ZkSessionId, RunningSession>();
-  private readonly expiries = new DeadlineHeap<RunningSession>();
+  private readonly expiries = new ExpiryQueue<RunningSession>();
 
   get isRunning(): boolean {
     return this.epoch !== undefined;
@@ -65,7 +68,7 @@ export class SessionClock {
     const session = this.sessions.get(id);
     if (session === undefined) return;
     this.sessions.delete(id);
-    this.expiries.remove(session.expiry);
+    this.expiries.remove(session);
   }
 
   /** Restarts a session's timeout. @returns false if there is no such session any more, or it is about to end */
@@ -77,37 +80,23 @@ export class SessionClock {
   }
 
   /**
-   * The expiries to submit now, at most `countMax`, longest overdue first. Each is returned once. If the command gets no result,
+   * The expiries to submit now, at most `countMax`. Each is returned once. If the command gets no result,
    * call `expiryFailed`, and it is returned again.
    */
   dueExpiries(nowMs: number, countMax: number): ExpireSessionCommand[] {
-    const commands: ExpireSessionCommand[] = [];
-    while (commands.length < countMax) {
-      const item = this.expiries.first();
-      if (item === undefined || item.atMs > nowMs) break;
-      const session = item.value;
-      if (!session.isExpiring && session.deadlineMs > nowMs) {
-        this.expiries.place(item, session.deadlineMs);
-        continue;
-      }
-      this.expiries.remove(item);
-      session.isExpiring = true;
-      commands.push(this.expiryOf(session.facts));
-    }
-    return commands;
+    return this.expiries.takeDue(nowMs, countMax).map(({ facts }) => this.expiryOf(facts));
   }
 
   /** Tries an expiry again later. The command may still be applied, so the session cannot be renewed. */
   expiryFailed({ session: id, attachment }: ExpireSessionCommand, nowMs: number): void {
     const session = this.sessions.get(id);
-    if (session?.facts.attachment === attachment)
-      this.expiries.place(session.expiry, nowMs + LEASE_EXPIRY_RETRY_MS);
+    if (session?.facts.attachment === attachment) this.expiries.place(session, nowMs + LEASE_EXPIRY_RETRY_MS);
   }
 
   private begin(facts: ZkSessionFacts, deadlineMs: number): void {
     const session = new RunningSession(facts, deadlineMs);
     this.sessions.set(facts.id, session);
-    this.expiries.place(session.expiry, deadlineMs);
+    this.expiries.place(session, deadlineMs);
   }
 
   private expiryOf({ id: session, attachment }: ZkSessionFacts): ExpireSessionCommand {

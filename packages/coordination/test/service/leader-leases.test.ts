@@ -194,6 +194,24 @@ test('V8 many expiries are spread over several ticks', () => {
   assert.equal(world.a.submitted.length, LEASE_EXPIRIES_A_TICK + 7);
 });
 
+test('V8 a short lease ends before a crowd of long ones, and the crowd waits for the log and not for ticks', () => {
+  const world = new LeaseWorld();
+  world.leadAnnounced(world.a, 1);
+  for (let i = 1; i <= 5 * LEASE_EXPIRIES_A_TICK; i++)
+    world.grant(60, leaseId(i.toString(16).padStart(16, '0')));
+  world.nowMs = 58_050;
+  const short = world.grant(2);
+  world.nowMs = 60_100;
+  world.tick();
+  world.commitAll(world.a);
+  assert.equal(world.machine.lease(short), undefined);
+  while (world.a.submitted.length > 0) {
+    assert.ok(world.a.submitted.length <= LEASE_EXPIRIES_A_TICK);
+    world.commitAll(world.a);
+  }
+  assert.equal(world.machine.leases().length, 0);
+});
+
 test('C19 the log gets the remaining time of a long lease, and a renewal resets it before it is acknowledged', () => {
   const world = new LeaseWorld();
   world.leadAnnounced(world.a, 1);

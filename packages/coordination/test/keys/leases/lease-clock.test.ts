@@ -77,7 +77,7 @@ test('C19 a lease with a submitted expiry is not renewed, and the expiry is repe
   assert.deepEqual(clock.dueExpiries(9_000_000, 100), []);
 });
 
-test('expiries are limited in number, longest overdue first', () => {
+test('expiries are limited in number, earliest first', () => {
   const clock = leading();
   for (const ttl of [3, 1, 2, 5, 4])
     clock.changed({ kind: 'granted', id: id(ttl), ttlSeconds: ttl, grantNumber: 7 }, 0);
