@@ -307,7 +307,10 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
     for (const slot of [...(this.table.ephemerals.get(session.id) ?? [])]) {
       this.verdicts.remove(slot, this.counters.zxid);
       this.settle();
-      if (this.spend(meter, 1)) yield;
+      if (!this.spend(meter, 1)) continue;
+      // Otherwise the next commit would write the rows of all parents in one turn.
+      this.rows.flush(this.counters);
+      yield;
     }
     this.zkSessions.delete(session.id);
     this.rows.removeSession(session);

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BackupImage, type Command, type CommandResult, MemoryBackend } from '@synod/coordination';
+import { APPLY_LIMITS } from '../../src/state/apply-meter.ts';
 import type { TreeCommand, ZnodeOperation } from '../../src/tree/tree-commands.ts';
 import { treeModule } from '../../src/tree/tree-module.ts';
 import { OPEN_ACL, zkSessionId } from '../../src/tree/znode.ts';
@@ -79,6 +80,21 @@ test('changes with thousands of watchers take several turns, also in one multi',
     subject.apply(subject.proposal(commands, undefined), () => turns.push(0));
     assert.deepEqual(turns.splice(0, turns.length, 0), [4, 4, 2]);
   }
+});
+
+test('the end of a session leaves no rows of its many parents to the next commit', (t) => {
+  const subject = withSession();
+  const parents = Array.from({ length: 4 * APPLY_LIMITS.keysATurn }, (_, at) => `/p${at}`);
+  for (const parent of parents)
+    subject.run(write(create(parent)), write(create(`${parent}/e`, { lifetime: { kind: 'ephemeral' } })));
+  subject.machine.persist(() => {});
+  subject.run({ module: 'tree', kind: 'closeSession', session, attachment: 1 });
+  const { mock } = t.mock.method(subject.backend, 'put');
+  subject.machine.persist(() => {});
+  assert.ok(mock.callCount() <= APPLY_LIMITS.keysATurn, `${mock.callCount()} rows`);
+  const hash = subject.machine.stateHash();
+  subject.crash();
+  assert.equal(subject.machine.stateHash(), hash);
 });
 
 test('a full store stops creations but not deletions or sessions, and damaged data stops both', () => {
