@@ -70,6 +70,8 @@ export class CatalogueStore {
   ]);
   /** Durable. Written at the end of a command only. */
   counters: CatalogueCounters = NO_COUNTERS;
+  /** Called when a change of a check is kept. */
+  checkChanged: (key: string) => void = () => {};
   private readonly backend: Backend;
   private readonly waiters: ChangeWaiters;
   /** By name as `plain` gives it; only services with instances. */
@@ -168,6 +170,7 @@ export class CatalogueStore {
       lostService,
     };
     this.backend.put(CATALOGUE_TABLE, rowKey('counters', 0), encodeCounters(this.counters));
+    for (const { kind, key } of changed) if (kind === 'checks') this.checkChanged(key);
     for (const kind of kinds) this.waiters.changed(kind);
     for (const name of services) this.waiters.changed(serviceTopic(name));
     return this.lossesIn(changed);

@@ -64,8 +64,10 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   readonly events: HeardEvent[] = [];
   /** Rises whenever checks or their runners may have changed, but not with results. Neither stored nor compared. */
   runsVersion = 0;
-  /** Set by the leader's supervision, whose clocks start again at these events. Called inside the apply. */
-  checkListener: ((check: CatalogueCheck, event: 'registered' | 'recovered') => void) | undefined;
+  /** Set by the leader's supervision, whose clocks follow these events. Called inside the apply, with the key that `onNode` gives. */
+  checkListener:
+    | { registered(key: string): void; changed(key: string, now: Stored<CatalogueCheck> | undefined): void }
+    | undefined;
   private readonly store: CatalogueStore;
   readonly rights: Rights;
   /** With the observers, which are nodes like members. */
@@ -81,6 +83,7 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
 
   constructor(backend: Backend, { auth, cluster, members, observers, sessions }: CatalogueNeeds) {
     this.store = new CatalogueStore(backend, this.waiters);
+    this.store.checkChanged = (key) => this.checkListener?.changed(key, this.store.checks.get(key));
     this.rights = auth.rights;
     this.auth = auth;
     this.cluster = cluster;
@@ -224,6 +227,10 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   /** Checks that end by the leader's clock, in arbitrary order. */
   timedChecks(): Stored<CatalogueCheck>[] {
     return this.store.checks.keysInGroup('timed').map((key) => this.store.checks.get(key)!);
+  }
+
+  get hasTimedChecks(): boolean {
+    return this.store.checks.hasGroup('timed');
   }
 
   /** Checks that members run, in arbitrary order. */
@@ -499,7 +506,7 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
     // Without its TTL, the node of a dead host would stay alive.
     if (this.isLiveness(step.check) && step.index === undefined) return undefined;
     const before = this.check(node, id);
-    this.checkListener?.(step.check, 'registered');
+    this.checkListener?.registered(onNode(node, id));
     const kept =
       step.keepsStatus === true && before !== undefined
         ? { status: before.facts.status, output: before.facts.output }
@@ -550,7 +557,6 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
       const check = this.check(node, id);
       if (check === undefined) continue;
       this.store.set('checks', { ...check.facts, status, output });
-      if (status !== 'critical') this.checkListener?.(check.facts, 'recovered');
     }
   }
 

@@ -4,41 +4,25 @@
  * anything early.
  */
 
-import { NODE_ALIVE } from '../sessions/node-checks.ts';
 import type { LeaderHost, LeaderWork } from '../state/state-module.ts';
 import { TextMap } from '../state/text-map.ts';
 import type { Catalogue } from './catalogue.ts';
 import type { CatalogueCommand, CheckAtIndex } from './catalogue-commands.ts';
-import type { CatalogueCheck } from './catalogue-records.ts';
+import { CheckClock } from './check-clock.ts';
 import { type CheckRenewal, decodeCheckRenewal, encodeCheckRenewalAnswer } from './check-renewal.ts';
-import { isExpired, UNCHECKED, UNREACHABLE } from './check-texts.ts';
-import { onNode, type Stored } from './record-table.ts';
+import { UNCHECKED } from './check-texts.ts';
+import { onNode } from './record-table.ts';
 
 /** A member counts as silent when the leader has had no link to it for so long. */
 export const SILENT_AFTER_MS = 10_000;
-/** How often the clocks of all checks are read. */
+/** How often the links to the members are looked at. */
 const ROUND_MS = 500;
-/** A round with more checks takes several ticks. */
-const CHECKS_A_TICK = 2_000;
 /** How often the nodes of clients that have gone are removed, and how many at a time. */
 const SWEEP_MS = 60_000;
 const SWEPT_NODES_MAX = 500;
-/** A command ends with the check whose names reach this length. The rest follows in the next round. */
-const COMMAND_CHARACTERS = 32 * 1024;
 
 interface WaitingRenewal extends CheckRenewal {
   readonly answer: (bytes: Uint8Array | undefined) => void;
-}
-
-interface CheckTimes {
-  /** Tells the check from an earlier one with its name. */
-  readonly createIndex: number;
-  /** When a client reported last, or this leadership first saw the check. */
-  reportedMs: number;
-  /** Undefined: the check is not critical. */
-  criticalSinceMs: number | undefined;
-  /** The last one in which the check was there. */
-  round: number;
 }
 
 export function superviseChecks(catalogue: Catalogue, host: LeaderHost): LeaderWork {
@@ -54,10 +38,10 @@ class CheckSupervision implements LeaderWork {
   private nextSweepMs = 0;
   /** By member, since when there is no link. */
   private readonly unlinkedSinceMs = new TextMap<string, number>();
-  private readonly times = new TextMap<string, CheckTimes>();
-  /** The checks that this round has yet to look at. */
-  private unseen: Stored<CatalogueCheck>[] = [];
-  private round = 0;
+  /** Undefined until the first round after the announcement. */
+  private clock: CheckClock | undefined;
+  /** Of the last tick. See `ExpiryTime`. */
+  private expiryMs = 0;
   /** The kinds of the commands on their way. */
   private readonly underWay = new Set<CatalogueCommand['kind']>();
   /** Checks whose expiry may still take effect. It is submitted again until its outcome is known. */
@@ -67,39 +51,19 @@ class CheckSupervision implements LeaderWork {
   constructor(catalogue: Catalogue, host: LeaderHost) {
     this.catalogue = catalogue;
     this.host = host;
-    catalogue.checkListener = ({ node, id }, event) => {
-      const times = this.times.get(onNode(node, id));
-      if (times === undefined) return;
-      if (event === 'registered') times.reportedMs = host.nowMs();
-      else times.criticalSinceMs = undefined;
-    };
   }
 
   tick(expiryMs: number = this.host.nowMs()): void {
     const nowMs = this.host.nowMs();
-    if (this.unseen.length > 0) {
-      this.superviseTimes(nowMs, expiryMs);
-      return;
-    }
-    if (nowMs < this.nextRoundMs) return;
-    this.nextRoundMs = nowMs + ROUND_MS;
-    const members = this.catalogue.checkingMembers();
-    const timed = this.catalogue.timedChecks();
-    if (members.length === 0 && timed.length === 0 && this.renewals.length === 0) return;
-    this.superviseMembers(members, nowMs);
-    if (this.isAnnounced) {
-      this.round++;
-      this.unseen = timed;
-      this.superviseTimes(nowMs, expiryMs);
-    }
-    if (nowMs >= this.nextSweepMs) this.sweep(nowMs);
+    this.expiryMs = expiryMs;
+    if (nowMs >= this.nextRoundMs) this.round(nowMs);
+    this.endDue();
   }
 
   hear(bytes: Uint8Array, answer: WaitingRenewal['answer']): void {
     const renewal = decodeCheckRenewal(bytes);
     const nowMs = this.host.nowMs();
-    const times = this.times.get(onNode(renewal.node, renewal.id));
-    if (times !== undefined) times.reportedMs = nowMs;
+    this.clock?.reported(onNode(renewal.node, renewal.id), nowMs);
     this.renewals.push({ ...renewal, answer });
     if (!this.isAnnounced) this.superviseMembers(this.catalogue.checkingMembers(), nowMs);
     this.answerRenewals();
@@ -107,6 +71,7 @@ class CheckSupervision implements LeaderWork {
 
   stop(): void {
     this.catalogue.checkListener = undefined;
+    this.clock = undefined;
     for (const { answer } of this.renewals.splice(0)) answer(undefined);
   }
 
@@ -169,34 +134,38 @@ class CheckSupervision implements LeaderWork {
     if (steps.length > 0) this.submit({ module: 'catalogue', kind: 'change', steps });
   }
 
-  private superviseTimes(nowMs: number, expiryMs: number): void {
-    const { times, round } = this;
-    const late: CheckAtIndex[] = [];
-    const hopeless: CheckAtIndex[] = [];
-    for (const { facts, createIndex, modifyIndex } of this.unseen.splice(0, CHECKS_A_TICK)) {
-      const key = onNode(facts.node, facts.id);
-      const known = times.get(key);
-      const own =
-        known?.createIndex === createIndex
-          ? known
-          : { createIndex, reportedMs: nowMs, criticalSinceMs: undefined, round };
-      own.round = round;
-      times.set(key, own);
-      // The next round sees a check that has changed since this one began.
-      if (this.catalogue.check(facts.node, facts.id)?.modifyIndex !== modifyIndex) continue;
-      // A service must not be removed only because its next result is not due yet.
-      const hasFailed = facts.status === 'critical' && facts.output !== UNCHECKED.output;
-      own.criticalSinceMs = hasFailed ? (own.criticalSinceMs ?? nowMs) : undefined;
-      const check = { node: facts.node, id: facts.id, index: modifyIndex };
-      if (isLate(facts, own, expiryMs)) late.push(check);
-      else if (isHopeless(facts, own, expiryMs)) hopeless.push(check);
+  private round(nowMs: number): void {
+    this.nextRoundMs = nowMs + ROUND_MS;
+    const members = this.catalogue.checkingMembers();
+    if (members.length === 0 && !this.catalogue.hasTimedChecks && this.renewals.length === 0) return;
+    this.superviseMembers(members, nowMs);
+    if (this.isAnnounced) this.clock ??= this.startClock(nowMs);
+    if (nowMs >= this.nextSweepMs) this.sweep(nowMs);
+  }
+
+  private startClock(nowMs: number): CheckClock {
+    const { catalogue, host } = this;
+    const clock = new CheckClock();
+    for (const check of catalogue.timedChecks())
+      clock.changed(onNode(check.facts.node, check.facts.id), check, nowMs);
+    catalogue.checkListener = {
+      registered: (key) => clock.reported(key, host.nowMs()),
+      changed: (key, check) => clock.changed(key, check, host.nowMs()),
+    };
+    return clock;
+  }
+
+  /** Submits one batch at a time. The next follows as soon as the log has answered. */
+  private endDue(): void {
+    if (this.clock === undefined || this.underWay.has('expire') || this.underWay.has('reap')) return;
+    if (this.expiring.length === 0) {
+      const { late, hopeless } = this.clock.takeDue(this.expiryMs, this.host.nowMs());
+      this.expiring = late;
+      this.end('reap', hopeless);
     }
-    if (this.unseen.length === 0) for (const [key, own] of times) if (own.round !== round) times.delete(key);
-    if (this.expiring.length === 0) this.expiring = forOneCommand(late);
     this.end('expire', this.expiring, () => {
       this.expiring = [];
     });
-    this.end('reap', forOneCommand(hopeless));
   }
 
   private end(kind: 'expire' | 'reap', checks: readonly CheckAtIndex[], succeeded?: () => void): void {
@@ -212,31 +181,7 @@ class CheckSupervision implements LeaderWork {
       this.underWay.delete(command.kind);
       if (result?.kind === 'catalogueChanged') succeeded();
       this.answerRenewals();
+      if (result?.kind === 'catalogueChanged') this.endDue();
     });
   }
-}
-
-function forOneCommand(checks: readonly CheckAtIndex[]): readonly CheckAtIndex[] {
-  let characters = 0;
-  const last = checks.findIndex(({ node, id }) => {
-    characters += node.length + id.length;
-    return characters >= COMMAND_CHARACTERS;
-  });
-  return last < 0 ? checks : checks.slice(0, last + 1);
-}
-
-function isLate({ run, status, output }: CatalogueCheck, { reportedMs }: CheckTimes, nowMs: number): boolean {
-  if (run === undefined || run.ttlMs === 0 || nowMs - reportedMs < run.ttlMs) return false;
-  return status !== 'critical' || !(isExpired(output) || output === UNREACHABLE);
-}
-
-/** Never a check of a node: without it, the services there would count as healthy. An agent's liveness goes with its node. */
-function isHopeless(
-  { id, run, serviceId }: CatalogueCheck,
-  { criticalSinceMs }: CheckTimes,
-  nowMs: number,
-): boolean {
-  if (run === undefined || run.deregisterAfterMs === 0) return false;
-  if (serviceId === '' && (id !== NODE_ALIVE || run.home !== '')) return false;
-  return criticalSinceMs !== undefined && nowMs - criticalSinceMs >= run.deregisterAfterMs;
 }

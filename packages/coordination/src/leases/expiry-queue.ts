@@ -1,5 +1,5 @@
 /**
- * The order in which a leader ends leases or sessions. Very many may be due at once, and then all cannot end on time. The one that
+ * The order in which a leader ends leases, sessions or checks. Very many may be due at once, and then all cannot end on time. The one that
  * would first be late by its own lifetime goes first. So a short one does not wait behind long ones, and none waits for ever.
  */
 import { DeadlineHeap, type HeapItem } from './deadline-heap.ts';
@@ -9,7 +9,7 @@ export interface Expiring<Self> {
   readonly lifetimeMs: number;
   /** It ends no earlier than this. A renewal raises it, and need not tell the queue. */
   readonly deadlineMs: number;
-  /** Its expiry was created, so it may end at any moment and cannot be renewed any more. Monotonic. Written by `takeDue`. */
+  /** Its expiry was created, so it may end at any moment and cannot be renewed any more. Set by `takeDue`. */
   isExpiring: boolean;
   /** Its position in the queue. */
   readonly expiry: HeapItem<Self>;

@@ -18,8 +18,16 @@ const withTimes =
   (times: Partial<CheckRun>) =>
   (catalogue: Catalogue): void => {
     const timed = catalogue.timedChecks.bind(catalogue);
-    catalogue.timedChecks = () =>
-      timed().map((one) => ({ ...one, facts: { ...one.facts, run: { ...one.facts.run!, ...times } } }));
+    const seen = (one: ReturnType<typeof timed>[number]) =>
+      one.facts.run?.ttlMs || one.facts.run?.deregisterAfterMs
+        ? { ...one, facts: { ...one.facts, run: { ...one.facts.run, ...times } } }
+        : one;
+    catalogue.timedChecks = () => timed().map(seen);
+    const store = catalogue['store'];
+    store.checkChanged = (key) => {
+      const one = store.checks.get(key);
+      catalogue.checkListener?.changed(key, one && seen(one));
+    };
   };
 
 const withCommands =

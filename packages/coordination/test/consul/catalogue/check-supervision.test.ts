@@ -120,6 +120,20 @@ test('a check without a word for its TTL turns critical, once, and says what it 
   assert.deepEqual(world.kinds, []);
 });
 
+test('V8 a short TTL ends at its tick, also behind a crowd of checks', () => {
+  const world = withTtl(600_000);
+  const timed = (id: string, ttlMs: number) =>
+    setCheck('n1', id, { serviceId: 'web', run: { home: A, isMovable: true, ttlMs, deregisterAfterMs: 0 } });
+  world.subject.change(...Array.from({ length: 6_000 }, (_, at) => timed(`one of a crowd ${at}`, 10_000)));
+  world.advance(8_000);
+  world.subject.change(timed('short', 2_000));
+  world.advance(2_000);
+  assert.equal(world.statusOf('short'), 'critical');
+  while (world.pending.length > 0) world.commit();
+  const passing = world.subject.catalogue.timedChecks().filter(({ facts }) => facts.status === 'passing');
+  assert.equal(passing.length, 1);
+});
+
 test('words in time keep a check passing without an entry in the log', () => {
   const world = withTtl(5_000);
   world.kinds.length = 0;
