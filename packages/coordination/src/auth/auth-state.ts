@@ -7,6 +7,7 @@ import type { Backend } from '../backend/backend.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import type { AuthChange } from '../state/state-changes.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
+import { TextMap } from '../state/text-map.ts';
 import { ALL_AFTER, type KeySpan } from '../state/values.ts';
 import { AccountStore, byCodePoints, type Role, type User } from './accounts.ts';
 import {
@@ -36,6 +37,10 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
   readonly atAllSignedOut: (() => void)[] = [];
   private readonly accounts: AccountStore;
   private readonly changed: (change: AuthChange) => void;
+  /** By user: the revision that added the user or signed it out last. Not durable, so no command may depend on it. */
+  private readonly signedOutAt = new TextMap<string, number>();
+  /** The same for all users. The state does not say what happened before it was loaded. Not durable. */
+  private allSignedOutAt = 0;
 
   /** `changed` is called inside commands that create or invalidate tokens, never while rows are loaded. */
   constructor(backend: Pick<Backend, 'scan' | 'put' | 'remove'>, changed: (change: AuthChange) => void) {
@@ -47,6 +52,8 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
   load(): void {
     this.accounts.load();
     this.rights.forget();
+    this.signedOutAt.clear();
+    this.allSignedOutAt = this.revision;
   }
 
   get isEnabled(): boolean {
@@ -59,6 +66,11 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
 
   user(name: string): User | undefined {
     return this.accounts.user(name);
+  }
+
+  signedInSince(name: string): number {
+    if (this.user(name) === undefined) return this.revision;
+    return Math.max(this.allSignedOutAt, this.signedOutAt.get(name) ?? 0);
   }
 
   hasRootRole(user: string): boolean {
@@ -94,6 +106,7 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
   signOut(user: string): void {
     this.changed({ kind: 'signedOut', user });
     this.raiseRevision();
+    if (this.user(user) !== undefined) this.signedOutAt.set(user, this.revision);
   }
 
   /** Ends every token, and the streams that were opened with one. Only inside a command. */
@@ -101,6 +114,7 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
     this.changed({ kind: 'allSignedOut' });
     for (const tell of this.atAllSignedOut) tell();
     this.raiseRevision();
+    this.allSignedOutAt = this.revision;
   }
 
   /** `logIndex`: of the command's entry. */
@@ -153,6 +167,7 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
     if (!this.isEnabled) return undefined;
     this.accounts.saveSettings({ isEnabled: false, revision: this.revision + 1 });
     this.changed({ kind: 'disabled' });
+    this.allSignedOutAt = this.revision;
     return undefined;
   }
 
@@ -168,7 +183,9 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
   private addUser(name: string, passwordHash: string | undefined): Outcome {
     if (name === '') return { code: 'userEmpty' };
     if (this.accounts.user(name) !== undefined) return { code: 'userExists' };
-    return this.keepUser({ name, passwordHash, roles: [] });
+    this.keepUser({ name, passwordHash, roles: [] });
+    this.signedOutAt.set(name, this.revision);
+    return undefined;
   }
 
   /** A user without a password does not get one. The command still succeeds, as in etcd. */
@@ -176,8 +193,9 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
     const user = this.accounts.user(name);
     if (user === undefined) return { code: 'userNotFound' };
     const kept = user.passwordHash === undefined ? undefined : passwordHash;
-    this.changed({ kind: 'signedOut', user: name });
-    return this.keepUser({ ...user, passwordHash: kept });
+    this.accounts.putUser({ ...user, passwordHash: kept });
+    this.signOut(name);
+    return undefined;
   }
 
   private deleteUser(name: string): Outcome {
@@ -185,8 +203,9 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
     if (this.accounts.user(name) === undefined) return { code: 'userNotFound' };
     this.accounts.removeUser(name);
     for (const forget of this.atUserDeleted) forget(name);
-    this.changed({ kind: 'signedOut', user: name });
-    return this.raiseRevision();
+    this.signedOutAt.delete(name);
+    this.signOut(name);
+    return undefined;
   }
 
   private grantRole(name: string, role: string): Outcome {

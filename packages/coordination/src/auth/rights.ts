@@ -22,6 +22,8 @@ export interface RightsSource {
   readonly revision: number;
   user(name: string): User | undefined;
   role(name: string): Role | undefined;
+  /** The auth revision since which the user was not signed out, as far as this member knows. Differs between members. */
+  signedInSince(name: string): number;
 }
 
 const NO_CALLER: Refusal = { code: 'userEmpty' };
@@ -36,9 +38,27 @@ export class Rights {
   /** By user name: what all roles of the user allow together, as of `cachedRevision`. */
   private readonly cache = new Map<string, UserRights>();
   private cachedRevision = 0;
+  /** Written by `ofEntry`. */
+  private isInEntry = false;
 
   constructor(auth: RightsSource) {
     this.auth = auth;
+  }
+
+  /** Whether the caller may have been signed out since it was identified (A5). Changes of other users do not count. */
+  isOutdated(caller: Caller | undefined): boolean {
+    if (caller?.kind !== 'user' || caller.authRevision >= this.auth.revision) return false;
+    return this.isInEntry || caller.authRevision < this.auth.signedInSince(caller.name);
+  }
+
+  /** Runs the checks of a log entry. All members must decide alike, so here every change outdates a caller. */
+  ofEntry<Verdict>(check: () => Verdict): Verdict {
+    this.isInEntry = true;
+    try {
+      return check();
+    } finally {
+      this.isInEntry = false;
+    }
   }
 
   /** For what needs the root role. Members may do it, too. */
@@ -118,7 +138,7 @@ export class Rights {
   private reachOf(caller: Caller | undefined, access: Access): MergedSpans | Refusal | undefined {
     if (caller === undefined) return NO_CALLER;
     if (caller.kind === 'member') return undefined;
-    if (caller.authRevision < this.auth.revision) return STALE_CALLER;
+    if (this.isOutdated(caller)) return STALE_CALLER;
     const user = this.auth.user(caller.name);
     if (user === undefined) return DENIED;
     return isRoot(user) ? undefined : this.rightsOf(user).keys[access];

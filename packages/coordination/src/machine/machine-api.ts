@@ -51,7 +51,7 @@ export interface MachineOutputs extends StateChanges {
 /** Users and roles, for reading. */
 export type AuthFacts = Pick<
   AuthState,
-  'isEnabled' | 'revision' | 'user' | 'role' | 'userNames' | 'roleNames'
+  'isEnabled' | 'revision' | 'user' | 'role' | 'userNames' | 'roleNames' | 'rights'
 >;
 
 /** Current and removed members, for reading. */

@@ -516,8 +516,8 @@ export class CoordinationMachine implements Machine {
   ): readonly (Refusal | undefined)[] | undefined {
     if (!this.authState.isEnabled) return undefined;
     const caller = decodeCaller(body);
-    const refusals = commands.map((command) =>
-      this.opened.named(command.module).state.refusal(caller, command),
+    const refusals = this.rights.ofEntry(() =>
+      commands.map((command) => this.opened.named(command.module).state.refusal(caller, command)),
     );
     if (this.areSeparate(commands)) return refusals;
     const first = refusals.find((refusal) => refusal !== undefined);

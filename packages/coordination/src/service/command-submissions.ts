@@ -7,7 +7,7 @@ import { PENDING_COMMAND_BYTES_MAX } from '../limits.ts';
 import { writeCommands } from '../machine/command-codec.ts';
 import type { CommandResult } from '../machine/commands.ts';
 import type { Machine } from '../machine/machine-api.ts';
-import type { Caller } from '../state/caller.ts';
+import { type Caller, neverOutdated } from '../state/caller.ts';
 import type { StateCommand } from '../state/state-module.ts';
 import type { MemberMeasurements } from './member-measurements.ts';
 import type { Completion, RequestAbandoned, ServiceErrorCode, ServiceFailure } from './service-api.ts';
@@ -20,7 +20,7 @@ import type { SpaceGuard } from './space-guard.ts';
 export type DiskAdmission = (bytes: number, isBulk: boolean) => string | undefined;
 
 export interface CommandSubmissionsParts {
-  readonly machine: Pick<Machine, 'modules'>;
+  readonly machine: Pick<Machine, 'modules' | 'auth' | 'rights'>;
   readonly proposals: Pick<Proposals<readonly CommandResult[]>, 'propose'>;
   readonly space: Pick<SpaceGuard, 'admits' | 'afterAlarm'>;
   readonly admitToDisk?: DiskAdmission | undefined;
@@ -63,21 +63,38 @@ export class CommandSubmissions {
     this.parts = parts;
   }
 
-  /** Proposes a command as an entry of its own. */
+  /**
+   * Proposes a command as an entry of its own. The log refuses it after any change of users or roles on its way. By then this member
+   * knows of every sign-out before the request. If none concerns the caller, it proposes the command once more (A5).
+   */
   submit(
     command: StateCommand,
     completion: Completion<CommandResult | ServiceFailure>,
     caller: Caller | undefined,
   ): void {
-    const submission = this.admit(command, completion, caller, () =>
+    // A web token keeps the revision at which it was issued.
+    const current = this.renewed(caller) ?? caller;
+    const submission = this.admit(command, completion, current, () =>
       this.submit(command, completion, caller),
     );
     if (submission === undefined) return;
     if ('code' in submission) this.refuse(submission, completion);
     else
-      this.propose(submission.body.pieces(), (answer) =>
-        this.end(submission, 'kind' in answer ? answer : answer[0]!),
-      );
+      this.propose(submission.body.pieces(), (answer) => {
+        const result = 'kind' in answer ? answer : answer[0]!;
+        const isOld = result.kind === 'failure' && result.reason.code === 'authRevisionOld';
+        if (isOld && this.renewed(caller) !== undefined) {
+          this.pendingBytes -= submission.body.length;
+          this.submit(command, completion, neverOutdated(caller));
+        } else this.end(submission, result);
+      });
+  }
+
+  /** The caller at the current auth revision. Undefined: it has that revision already, or it is outdated. */
+  private renewed(caller: Caller | undefined): Caller | undefined {
+    const { auth, rights } = this.parts.machine;
+    if (caller?.kind !== 'user' || caller.authRevision >= auth.revision) return undefined;
+    return rights.isOutdated(caller) ? undefined : { ...caller, authRevision: auth.revision };
   }
 
   /** Checks a command. From here to `end` its bytes count as pending. @returns why it is refused, if it is */

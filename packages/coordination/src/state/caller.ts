@@ -11,7 +11,7 @@ export interface Refusal {
     | 'userEmpty'
     | 'userNotFound'
     | 'permissionDenied'
-    /** Users or roles changed since the caller was identified. Identify the caller again. */
+    /** The caller's credential may have ended since it was identified. Identify the caller again. */
     | 'authRevisionOld';
 }
 
@@ -20,13 +20,18 @@ export type Caller =
   | {
       readonly kind: 'user';
       readonly name: string;
-      /** The auth revision at which the user was identified. The caller is refused if rights changed since then (A5). */
+      /** The auth revision at which the user was identified (A5). */
       readonly authRevision: number;
     }
   /** A member of the cluster for its own purposes, never on behalf of a client. Everything is permitted. */
   | { readonly kind: 'member' };
 
 export const MEMBER_CALLER: Caller = { kind: 'member' };
+
+/** The log does not ask when this caller was identified. It still checks the user's current rights. */
+export function neverOutdated(caller: Caller | undefined): Caller | undefined {
+  return caller?.kind === 'user' ? { ...caller, authRevision: Number.MAX_SAFE_INTEGER } : caller;
+}
 
 export function isSameCaller(one: Caller | undefined, other: Caller | undefined): boolean {
   if (one?.kind !== 'user' || other?.kind !== 'user') return one?.kind === other?.kind;

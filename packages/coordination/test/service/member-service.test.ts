@@ -26,6 +26,8 @@ import {
   type TransactionCommand,
   WatchHub,
 } from '@synod/coordination';
+import type { AuthCommand } from '../../src/auth/auth-commands.ts';
+import { authModule } from '../../src/auth/auth-module.ts';
 import { PENDING_COMMAND_BYTES_MAX, WATCH_CATCH_UP_ROWS_A_TURN } from '../../src/limits.ts';
 import { LeaderCalls } from '../../src/service/leader-calls.ts';
 import { LeaderMoves } from '../../src/service/leader-moves.ts';
@@ -38,6 +40,7 @@ import type { ServiceErrorCode } from '../../src/service/service-api.ts';
 import { StateHashes } from '../../src/service/state-hashes.ts';
 import { HubPump } from '../../src/service/watch-streams.ts';
 import { APPLY_LIMITS } from '../../src/state/apply-meter.ts';
+import { MEMBER_CALLER } from '../../src/state/caller.ts';
 import { EVERYTHING } from '../keys/keyspace/everything.ts';
 
 const SELF = memberId('0000000000000005');
@@ -181,6 +184,73 @@ test('V2 a retried proposal is the same bytes, takes effect once, and is answere
   );
   assert.equal(machine.revision, 2);
   assert.equal(service.pendingCount, 0);
+});
+
+/** A service with the users `root` and `u`. The role `r` lets `u` read and write the key `k`. */
+function serviceWithUsers() {
+  const subject = serviceUnderTest();
+  const { service, submitted, apply, machine } = subject;
+  const change = (command: Change): void => {
+    service.submit({ module: 'auth', ...command }, recorder(), MEMBER_CALLER);
+    apply(submitted.pop()!);
+  };
+  change({ kind: 'addRole', role: 'r' });
+  change({ kind: 'grantPermission', role: 'r', permission: { access: 'readWrite', span: READ.span } });
+  for (const [user, role] of Object.entries({ root: 'root', u: 'r' })) {
+    change({ kind: 'addUser', user, passwordHash: 'hash' });
+    change({ kind: 'grantRole', user, role });
+  }
+  change({ kind: 'enable' });
+  const caller = { kind: 'user', name: 'u', authRevision: machine.auth.revision } as const;
+  return { ...subject, change, caller };
+}
+
+type Change = AuthCommand extends infer One ? (One extends AuthCommand ? Omit<One, 'module'> : never) : never;
+
+const CHANGES_UNDER_WAY: Readonly<Record<string, readonly [refusal: string | undefined, ...Change[]]>> = {
+  'new users': [undefined],
+  'the password of another user': [undefined, { kind: 'changePassword', user: 'root', passwordHash: 'new' }],
+  'a revoked role': ['permissionDenied', { kind: 'revokeRole', user: 'u', role: 'r' }],
+  'a new password': ['authRevisionOld', { kind: 'changePassword', user: 'u', passwordHash: 'new' }],
+  'a deletion of the user': ['authRevisionOld', { kind: 'deleteUser', user: 'u' }],
+  'a new user of the same name': [
+    'authRevisionOld',
+    { kind: 'deleteUser', user: 'u' },
+    { kind: 'addUser', user: 'u', passwordHash: 'hash' },
+    { kind: 'grantRole', user: 'u', role: 'r' },
+  ],
+  'a time without authentication': ['authRevisionOld', { kind: 'disable' }, { kind: 'enable' }],
+};
+
+for (const [name, [refusal, ...changes]] of Object.entries(CHANGES_UNDER_WAY))
+  test(`A5 after ${name}, a write and a read under way get ${refusal ?? 'their results'}`, () => {
+    const { service, submitted, reads, apply, change, caller } = serviceWithUsers();
+    const answers = recorder<{ kind: string; reason?: { code: string } }>();
+    service.submit(small, answers, caller);
+    service.range(READ, true, answers, caller);
+    for (const one of changes) change(one);
+    for (let entries = 1; submitted.length > 0; entries++) {
+      assert.ok(entries <= 2);
+      change({ kind: 'addUser', user: `token ${entries}`, passwordHash: undefined });
+      apply(submitted.shift()!);
+    }
+    reads.pop()!(undefined);
+    assert.deepEqual(
+      answers.all.map(({ kind, reason }) => reason?.code ?? kind),
+      [refusal ?? 'put', refusal ?? 'range'],
+    );
+  });
+
+test('A5 a caller from long ago needs one entry, unless the state was loaded since', () => {
+  const { service, submitted, apply, change, caller, machine } = serviceWithUsers();
+  const answers = recorder<{ kind: string }>();
+  change({ kind: 'addRole', role: 'other' });
+  for (const kind of ['put', 'failure']) {
+    service.submit(small, answers, caller);
+    apply(submitted.pop()!);
+    assert.equal(answers.all.pop()?.kind, kind);
+    machine.state(authModule).load();
+  }
 });
 
 test('V8 too many waiting bytes, too many proposals or a full replica give tooManyRequests', () => {

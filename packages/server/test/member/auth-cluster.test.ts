@@ -304,45 +304,52 @@ test('A1 users, rights and whether auth is enabled survive a restart; tokens do 
   assert.equal((await again.call('KV/Range', { key: DENIED_KEY })).text, DENIED);
 });
 
-test('A7 A5 web tokens are valid until rights change, and only if signed with the key', LIMIT, async (t) => {
-  const directory = mkdtempSync(join(tmpdir(), 'synod-keys-'));
-  t.after(() => rmSync(directory, { recursive: true, force: true }));
-  const { publicKey, privateKey } = generateKeyPairSync('rsa', {
-    modulusLength: 2048,
-    publicKeyEncoding: { type: 'spki', format: 'pem' },
-    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
-  });
-  const publicKeyFile = join(directory, 'public.pem');
-  const privateKeyFile = join(directory, 'private.pem');
-  writeFileSync(publicKeyFile, publicKey);
-  writeFileSync(privateKeyFile, privateKey);
-  const cluster = await TestCluster.started(t, {
-    size: 1,
-    tokens: { kind: 'jwt', signMethod: 'RS256', ttlMs: 300_000, publicKeyFile, privateKeyFile },
-  });
-  const [member] = cluster.members;
-  await enableAuth(member!);
-  const token = await tokenOf(member!, 'u', 'pass');
-  const user = clientOf(t, member!, token);
-  assert.equal((await user.call('KV/Range', { key: ALLOWED_KEY })).text, 'OK');
-  assert.equal((await user.call('KV/Range', { key: DENIED_KEY })).text, DENIED);
-  assert.equal(await user.watch('allowed'), 'created');
-  assert.match(await user.watch('denied'), /permission denied/);
-  const bearer = clientOf(t, member!, `Bearer ${token}`, 'authorization');
-  assert.equal((await bearer.call('KV/Range', { key: ALLOWED_KEY })).text, 'OK');
-  const tampered = clientOf(t, member!, `${token.slice(0, -6)}AAAAAA`);
-  assert.equal((await tampered.call('KV/Range', { key: ALLOWED_KEY })).text, INVALID_TOKEN);
-  assert.equal(await tampered.watch('allowed'), `rpc error: code = Unauthenticated desc = ${INVALID_TOKEN}`);
-  const root = clientOf(t, member!, await tokenOf(member!, 'root', 'secret'));
-  assert.equal((await root.call('Auth/RoleAdd', { name: 'another' })).text, 'OK');
-  assert.equal(
-    (await user.call('KV/Range', { key: ALLOWED_KEY })).text,
-    'etcdserver: revision of auth store is old',
-  );
-  // A7: the token outlives other changes, but not its password.
-  const change = ['Auth/UserChangePassword', { name: 'root', password: 'new' }] as const;
-  assert.deepEqual(await root.texts(change, change), ['OK', INVALID_TOKEN]);
-});
+test(
+  'A7 A5 web tokens are valid until their user is signed out, and only if signed with the key',
+  LIMIT,
+  async (t) => {
+    const directory = mkdtempSync(join(tmpdir(), 'synod-keys-'));
+    t.after(() => rmSync(directory, { recursive: true, force: true }));
+    const { publicKey, privateKey } = generateKeyPairSync('rsa', {
+      modulusLength: 2048,
+      publicKeyEncoding: { type: 'spki', format: 'pem' },
+      privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+    });
+    const publicKeyFile = join(directory, 'public.pem');
+    const privateKeyFile = join(directory, 'private.pem');
+    writeFileSync(publicKeyFile, publicKey);
+    writeFileSync(privateKeyFile, privateKey);
+    const cluster = await TestCluster.started(t, {
+      size: 1,
+      tokens: { kind: 'jwt', signMethod: 'RS256', ttlMs: 300_000, publicKeyFile, privateKeyFile },
+    });
+    const [member] = cluster.members;
+    await enableAuth(member!);
+    const token = await tokenOf(member!, 'u', 'pass');
+    const user = clientOf(t, member!, token);
+    assert.equal((await user.call('KV/Range', { key: ALLOWED_KEY })).text, 'OK');
+    assert.equal((await user.call('KV/Range', { key: DENIED_KEY })).text, DENIED);
+    assert.equal(await user.watch('allowed'), 'created');
+    assert.match(await user.watch('denied'), /permission denied/);
+    const bearer = clientOf(t, member!, `Bearer ${token}`, 'authorization');
+    assert.equal((await bearer.call('KV/Range', { key: ALLOWED_KEY })).text, 'OK');
+    const tampered = clientOf(t, member!, `${token.slice(0, -6)}AAAAAA`);
+    assert.equal((await tampered.call('KV/Range', { key: ALLOWED_KEY })).text, INVALID_TOKEN);
+    assert.equal(
+      await tampered.watch('allowed'),
+      `rpc error: code = Unauthenticated desc = ${INVALID_TOKEN}`,
+    );
+    const root = clientOf(t, member!, await tokenOf(member!, 'root', 'secret'));
+    assert.equal((await root.call('Auth/RoleAdd', { name: 'another' })).text, 'OK');
+    assert.equal((await user.call('KV/Range', { key: ALLOWED_KEY })).text, 'OK');
+    assert.equal((await user.call('KV/Put', { key: ALLOWED_KEY })).text, 'OK');
+    assert.equal((await root.call('Auth/UserDelete', { name: 'u' })).text, 'OK');
+    assert.equal((await user.call('KV/Put', { key: ALLOWED_KEY })).text, INVALID_TOKEN);
+    // A7: the token outlives other changes, but not its password.
+    const change = ['Auth/UserChangePassword', { name: 'root', password: 'new' }] as const;
+    assert.deepEqual(await root.texts(change, change), ['OK', INVALID_TOKEN]);
+  },
+);
 
 test('a missing or invalid key for web tokens ends the start with an explanation', LIMIT, async (t) => {
   for (const [file, expected] of [

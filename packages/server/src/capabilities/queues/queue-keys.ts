@@ -112,7 +112,7 @@ export async function commitWithReceipts(
 /** @throws StaleCaller */
 export function queueCaller(member: QueueMember, caller: Caller | undefined): QueueCaller {
   if (caller?.kind !== 'user') return { member, user: undefined };
-  if (caller.authRevision < member.auth.revision) throw new StaleCaller();
+  if (member.auth.rights.isOutdated(caller)) throw new StaleCaller();
   return { member, user: caller.name };
 }
 

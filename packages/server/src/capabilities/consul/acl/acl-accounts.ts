@@ -2,11 +2,11 @@
  * Users and roles as one request to /v1/acl reads and changes them. They have no place for a description or the text of rules, so those
  * are notes in keys below `//consul/acl/`. A note grants nothing.
  */
+
 import {
   type AuthCommand,
   type AuthFacts,
   type BatchOperation,
-  type Caller,
   type Failure,
   type Key,
   key,
@@ -15,6 +15,7 @@ import {
 } from '@synod/coordination';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
+import { neverOutdated } from '@synod/coordination/state/caller.ts';
 import { type ConsulAnswer, json } from '../calls/answer.ts';
 import { ConsulCall, readModule } from '../calls/consul-call.ts';
 import { ConsulError } from '../calls/consul-error.ts';
@@ -51,6 +52,7 @@ export class AclAccounts {
       call.options.mode !== 'stale',
       (auth): AuthFacts => auth,
     );
+    // The request changes users and roles itself, and must not begin again for that.
     return new AclAccounts(new ConsulCall({ ...call, caller: neverOutdated(call.caller) }), names, facts);
   }
 
@@ -150,9 +152,4 @@ export function linkTo(role: string): typeof MANAGEMENT {
 
 function keyOfNote(id: string): Key {
   return key(`//consul/acl/${id}`);
-}
-
-/** The request changes users and roles itself, and must not begin again for that. The log still checks the user's current rights. */
-function neverOutdated(caller: Caller | undefined): Caller | undefined {
-  return caller?.kind === 'user' ? { ...caller, authRevision: Number.MAX_SAFE_INTEGER } : caller;
 }

@@ -37,7 +37,7 @@ export const WATCHES_PER_STREAM_MAX = 100_000;
 /** Messages that a client may send on a stream before the stream is served; past it the stream fails. */
 export const MESSAGES_WAITING_MAX = 1024;
 
-/** How often a password is compared while accounts change at the same time. */
+/** How often a password is compared while its user is signed out at the same time. */
 export const AUTHENTICATION_TRIES_MAX = 8;
 
 /** Records in the first message of a streamed range, as in etcd. Later messages may have more. */

@@ -1,6 +1,6 @@
 /**
  * etcdserverpb.Auth/Authenticate: exchanges a name and a password for a token. The password is compared outside of the log. If
- * accounts change before the token is issued, it is compared again (A7).
+ * the user is signed out before the token is issued, it is compared again (A7).
  */
 
 import type { Message } from '@synod/client/etcd-messages.ts';
@@ -86,17 +86,24 @@ export class Authentication {
       )
       .then((matches) => {
         if (matches === undefined) context.fail(this.call, 'tooManyRequests');
-        else if (matches) this.work.run(() => this.issueToken(revision));
+        else if (matches) this.work.run(() => this.issueToken(facts, revision));
         else context.fail(this.call, 'authenticationFailed');
       });
   }
 
-  private issueToken(authRevision: number): void {
+  /** `checkedAt`: the auth revision at which the password was right. */
+  private issueToken(facts: AuthKnown['facts'], checkedAt: number): void {
     const { context, tokens } = this.parts;
     const { name } = this.request;
-    if (context.service.authRevision !== authRevision) this.attemptAgain();
-    else if (!this.isLocal) tokens.issue(name, authRevision, (issue) => this.issued(issue));
-    else this.issued({ kind: 'issued', token: context.localTokens.issue(name, authRevision) });
+    if (facts.rights.isOutdated({ kind: 'user', name, authRevision: checkedAt })) this.attemptAgain();
+    else if (this.isLocal)
+      this.issued({ kind: 'issued', token: context.localTokens.issue(name, facts.revision) });
+    else
+      tokens.issue(name, facts.revision, (issue) => {
+        const isOld = issue.kind === 'failure' && issue.reason.code === 'authRevisionOld';
+        if (isOld) this.work.run(() => this.issueToken(facts, checkedAt));
+        else this.issued(issue);
+      });
   }
 
   private issued(issue: TokenIssue): void {
@@ -106,7 +113,6 @@ export class Authentication {
       RPC.authenticate.response.encode(context.writer, { token: issue.token });
       this.call.respond(context.writer.finish());
     } else if (issue.kind === 'cannotSign') context.fail(this.call, 'tokenCannotBeSigned');
-    else if (issue.kind === 'failure' && issue.reason.code === 'authRevisionOld') this.attemptAgain();
     else context.failWith(this.call, issue);
   }
 
