@@ -122,6 +122,8 @@ export interface StateMachine {
    * later turn.
    */
   apply(entries: readonly Entry[]): void;
+  /** Asked before `apply`. True: too much that was applied is only in memory. Then no entry is passed until it has called `go`. */
+  waitsForStore?(go: () => void): boolean;
   /** Makes everything applied so far durable in the backend, without blocking. Never persists part of an entry. */
   persist(done: (error: Error | undefined) => void): void;
   /**

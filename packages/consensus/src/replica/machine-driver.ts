@@ -57,7 +57,7 @@ export interface MachineDriverStart {
 export class MachineDriver {
   private readonly ports: MachineDriverPorts;
   private readonly tasks: Task[] = [];
-  /** Whether the first task continues by itself, in a later turn or when a restore ends. */
+  /** Whether the first task continues by itself, in a later turn or when a commit or a restore ends. */
   private busy = false;
   private stopped = false;
 
@@ -144,6 +144,7 @@ export class MachineDriver {
         if (task.after > this.ports.durableTicket()) return;
         this.restoreAll(task.meta);
       } else if ('applyAll' in machine) this.applyBatch(machine);
+      else if (machine.waitsForStore?.(this.goOn) === true) this.busy = true;
       else this.applySome(machine, task);
     }
   }
@@ -220,11 +221,13 @@ export class MachineDriver {
 
   private pauseForTurn(): void {
     this.busy = true;
-    this.ports.clock.defer(() => {
-      this.busy = false;
-      this.pump();
-    });
+    this.ports.clock.defer(this.goOn);
   }
+
+  private readonly goOn = (): void => {
+    this.busy = false;
+    this.pump();
+  };
 
   private restoreAll(meta: SnapshotMeta): void {
     const { machine } = this.ports;

@@ -61,6 +61,8 @@ export interface Backend extends BackendReader {
    * turn.
    */
   commit(done: (error: Error | undefined) => void): void;
+  /** Commits wait until the store is copied, however long that takes. */
+  readonly isDefragmenting?: boolean;
   /** As `commit`, but only for rows that may go ahead of their commit (see above), so that they leave the memory. */
   writeAhead?(done: (error: Error | undefined) => void): void;
   /** A consistent view of everything written so far, committed or not. Later writes do not change it. */

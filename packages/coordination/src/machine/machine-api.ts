@@ -113,3 +113,10 @@ export interface MachineObserver {
   entryApplied(commands: readonly StateCommand[], results: readonly CommandResult[]): void;
   leaseChanged(change: LeaseChange): void;
 }
+
+/** The applied rows that the store has yet to write. They are in memory. */
+export interface StoreBacklog {
+  readonly isLong: boolean;
+  /** Calls back once, in a later turn. One caller waits at a time. */
+  whenShorter(go: () => void): void;
+}

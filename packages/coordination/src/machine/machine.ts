@@ -60,7 +60,7 @@ import { type ClusterVersion, versionsModule } from '../versions/versions-module
 import { decodeCaller, openEnvelope, readCommands } from './command-codec.ts';
 import type { CommandResult, MachineFailure } from './commands.ts';
 import { ImageReader, ViewImage } from './image.ts';
-import type { AuthFacts, Machine, MachineObserver, MachineOutputs } from './machine-api.ts';
+import type { AuthFacts, Machine, MachineObserver, MachineOutputs, StoreBacklog } from './machine-api.ts';
 import { OpenedModules } from './opened-modules.ts';
 import { Origins } from './origins.ts';
 import { SHIPPED_MODULES, type StateModules } from './registry.ts';
@@ -118,6 +118,8 @@ export class CoordinationMachine implements Machine {
   private waiting: (() => void)[] = [];
   /** Jobs that wait until it is settled. */
   private waitingForRows: (() => void)[] = [];
+  /** Undefined: entries never wait for the store. Written by whoever commits. */
+  backlog: StoreBacklog | undefined = undefined;
   private rowsAreDue: (() => void) | undefined = undefined;
   /** Monotonic, except for a restore. */
   private applied: LogIndex = logIndex(0);
@@ -259,6 +261,8 @@ export class CoordinationMachine implements Machine {
 
   apply(entries: readonly Entry[]): void {
     this.meter.refill();
+    // Only between entries can it wait for the store.
+    const stopsAtRest = !this.isAtRest && this.backlog?.isLong === true;
     for (const entry of entries) {
       if (this.meter.isSpent) return;
       assert(
@@ -269,7 +273,15 @@ export class CoordinationMachine implements Machine {
       this.applied = entry.index;
       if (!this.keyspace.tombstones.areWritten) this.rowsAreDue?.();
       if (this.waiting.length > 0) this.tellWaiting();
+      if (stopsAtRest) return;
     }
+  }
+
+  /** A commit begins only when the state is settled. Until then, waiting for one would never end. */
+  waitsForStore(go: () => void): boolean {
+    if (!this.isSettled || this.backlog?.isLong !== true) return false;
+    this.backlog.whenShorter(go);
+    return true;
   }
 
   get isAtRest(): boolean {

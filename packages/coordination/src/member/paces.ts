@@ -28,6 +28,8 @@ export interface MemberPaces {
   readonly sweepRowsATurn: number;
   readonly commitRows: number;
   readonly commitIntervalMs: number;
+  /** Entries wait while the rows of so many commits are not written. Undefined: they never wait. */
+  readonly commitsBehindMax?: number | undefined;
   /** A tick that takes more ticks than this to come is a stall of the member. Undefined: ticks may be left out. */
   readonly stallTicks?: number | undefined;
 }

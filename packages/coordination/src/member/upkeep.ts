@@ -3,6 +3,7 @@ import type { Clock } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
 import { COMMIT_BYTES, SWEEP_HELD_AT_COMMITS } from '../limits.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
+import type { StoreBacklog } from '../machine/machine-api.ts';
 import type { MemberMeasurements } from '../service/member-measurements.ts';
 import type { MemberPaces } from './paces.ts';
 
@@ -17,6 +18,7 @@ export interface UpkeepParts {
   readonly machine: Pick<
     CoordinationMachine,
     | 'appliedIndex'
+    | 'backlog'
     | 'deferRows'
     | 'durableIndex'
     | 'persist'
@@ -26,11 +28,14 @@ export interface UpkeepParts {
     | 'whenSettled'
     | 'writeRows'
   >;
-  readonly backend: Pick<Backend, 'pendingRows' | 'pendingBytes' | 'progress' | 'writeAhead'>;
+  readonly backend: Pick<
+    Backend,
+    'isDefragmenting' | 'pendingRows' | 'pendingBytes' | 'progress' | 'writeAhead'
+  >;
   readonly clock: Clock;
   readonly paces: Pick<
     MemberPaces,
-    'commitRows' | 'commitIntervalMs' | 'deletedRowsATurn' | 'sweepRowsATurn'
+    'commitRows' | 'commitsBehindMax' | 'commitIntervalMs' | 'deletedRowsATurn' | 'sweepRowsATurn'
   >;
   /** Called after each piece of a large deletion's rows. */
   readonly rowsWritten?: () => void;
@@ -39,7 +44,7 @@ export interface UpkeepParts {
   readonly measurements: Pick<MemberMeasurements, 'compactionStep' | 'compacted'>;
 }
 
-export class Upkeep {
+export class Upkeep implements StoreBacklog {
   private readonly parts: UpkeepParts;
   /** The commit under way: the backend's progress, and when that last changed. */
   private committing: { readonly progress: number | undefined; readonly sinceMs: number } | undefined;
@@ -54,6 +59,8 @@ export class Upkeep {
   private sweepStartedMs = 0;
   /** Called once all compacted rows are removed and that is committed. */
   private reclaiming: (() => void)[] = [];
+  /** Goes on applying entries. Set while they wait for the store. */
+  private applyMore: (() => void) | undefined = undefined;
   private isUrgent = false;
   private stopped = false;
 
@@ -61,6 +68,20 @@ export class Upkeep {
     this.parts = parts;
     this.lastCommitMs = parts.clock.nowMs();
     parts.machine.deferRows(() => this.beginRows());
+    parts.machine.backlog = this;
+  }
+
+  /** A replay, or a follower with a slow disk, applies faster than the store writes. A defragmentation must not stop writes. */
+  get isLong(): boolean {
+    const { backend, paces } = this.parts;
+    return (
+      this.pendingShare >= (paces.commitsBehindMax ?? Number.POSITIVE_INFINITY) && !backend.isDefragmenting
+    );
+  }
+
+  whenShorter(go: () => void): void {
+    this.applyMore = go;
+    if (!this.committing && !this.stopped) this.commit(() => {});
   }
 
   /** How long the commit under way has made no progress. */
@@ -70,6 +91,7 @@ export class Upkeep {
 
   tick(): void {
     this.beginSweep();
+    if (this.applyMore !== undefined && !this.isLong) this.releaseEntries();
     const { machine, backend, clock, paces } = this.parts;
     if (this.committing && this.committing.progress !== backend.progress) this.noteProgress();
     // Rows removed by a sweep need a commit even without new entries: only then is their space free.
@@ -92,6 +114,11 @@ export class Upkeep {
 
   stop(): void {
     this.stopped = true;
+  }
+
+  private releaseEntries(): void {
+    if (this.applyMore !== undefined) this.parts.clock.defer(this.applyMore);
+    this.applyMore = undefined;
   }
 
   private beginRows(): void {
@@ -201,8 +228,10 @@ export class Upkeep {
     machine.persist((error) => {
       this.committing = undefined;
       this.lastCommitMs = clock.nowMs();
-      if (error === undefined) done();
-      else failed(error);
+      if (error === undefined) {
+        this.releaseEntries();
+        done();
+      } else failed(error);
       if (this.isSweepHeld) {
         this.isSweepHeld = false;
         this.sweepLater(this.lastCommitMs - startedMs);

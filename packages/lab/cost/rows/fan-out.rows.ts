@@ -1,8 +1,19 @@
 /** What a write causes besides itself: events, copies, and memory that stays. */
 import assert from 'node:assert/strict';
 import { mock } from 'node:test';
-import type { Command } from '@synod/coordination';
+import { epoch, logIndex } from '@synod/consensus';
+import { MachineDriver } from '@synod/consensus/replica/machine-driver.ts';
+import {
+  APPLY_LIMITS,
+  type Command,
+  key,
+  MemoryBackend,
+  NO_LEASE,
+  NOTHING_MEASURED,
+  SHIPPED_PACES,
+} from '@synod/coordination';
 import { WATCH_CATCH_UP_ROWS_A_TURN } from '@synod/coordination/limits.ts';
+import { Upkeep } from '@synod/coordination/member/upkeep.ts';
 import { Topics } from '@synod/coordination/topics/topics-module.ts';
 import { treeModule } from '@synod/coordination/tree/tree-module.ts';
 import { zkSessionId } from '@synod/coordination/tree/znode.ts';
@@ -15,6 +26,7 @@ import {
   tellWatchers,
 } from '../../../server/src/capabilities/zookeeper/watches/watch-events.ts';
 import { WATCH, WatchTable } from '../../../server/src/capabilities/zookeeper/watches/watch-table.ts';
+import { guardedMachine } from '../../../server/src/engine/groups/guarded-machine.ts';
 import { MemoryWatch } from '../../../server/src/member/memory-watch.ts';
 import { queueMember } from '../../../server/test/capabilities/queues/queue-member.ts';
 import { TestTopic } from '../../../server/test/capabilities/queues/topic-client.ts';
@@ -22,6 +34,15 @@ import type { CostRow } from '../row.ts';
 
 const MIB = 2 ** 20;
 const BURST = 200;
+const PUT = {
+  module: 'keyspace',
+  kind: 'put',
+  value: Uint8Array.of(1),
+  lease: NO_LEASE,
+  previous: false,
+  keepValue: false,
+  keepLease: false,
+} as const;
 
 export const ROWS: readonly CostRow[] = [
   {
@@ -128,6 +149,39 @@ export const ROWS: readonly CostRow[] = [
       meter.after(() => applying.mock.restore());
       await topic.publish('x');
       meter.note('copies that a full window lets in', (n * WINDOW_WEIGHT_MAX) / weight);
+    },
+  },
+  {
+    name: 'memory: a replay beside a slow store',
+    of: 'entries',
+    n: 500,
+    run(n, meter) {
+      const [turn, disk]: [(() => void)[], (() => void)[]] = [[], []];
+      const clock = { nowMs: () => 0, defer: (job: () => void) => void turn.push(job) };
+      const subject = new MachineUnderTest(new MemoryBackend((job) => disk.push(job)), {
+        ...APPLY_LIMITS,
+        keysATurn: 10,
+      });
+      const { machine, backend } = subject;
+      const paces = { ...SHIPPED_PACES, commitRows: 20, commitsBehindMax: 4 };
+      new Upkeep({ machine, backend, clock, paces, failed: assert.fail, measurements: NOTHING_MEASURED });
+      const ports = { machine: guardedMachine(machine, (work) => work()), clock, applied() {} };
+      const driver = new MachineDriver(ports as never, { awaitsState: false, appliedIndex: logIndex(0) });
+      driver.apply(
+        Array.from({ length: n }, (_, at) => ({
+          index: logIndex(at + 1),
+          epoch: epoch(1),
+          kind: 'command',
+          payload: subject.proposal([{ ...PUT, key: key(`key/${at}`) }], undefined),
+        })),
+      );
+      let most = 0;
+      while (turn.length + disk.length > 0) {
+        most = Math.max(most, backend.pendingRows);
+        (turn.shift() ?? disk.shift())!();
+      }
+      assert.equal(machine.appliedIndex, n);
+      meter.note('unwritten rows', most);
     },
   },
   {

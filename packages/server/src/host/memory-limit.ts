@@ -9,6 +9,9 @@ export const LOG_MEMORY_SHARE = 1 / 16;
 /** The same while a member that lags needs the log. */
 export const LAGGARD_MEMORY_SHARE = 1 / 4;
 
+/** A group applies no entries while its unwritten rows have this share of the limit. With their copies they take three times as much. */
+export const UNWRITTEN_MEMORY_SHARE = 1 / 16;
+
 /** `--memory-limit`, or else the limit of the container or the machine. It includes the workers. */
 export function memoryLimitOf({ memoryBytesMax }: MemoryConfig): number {
   return memoryBytesMax ?? Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem());

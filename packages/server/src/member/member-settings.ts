@@ -2,11 +2,13 @@
 import { memberId } from '@synod/consensus';
 import { type CoordinationMachine, DEFAULT_LEADER_RANK, SHIPPED_PACES } from '@synod/coordination';
 import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
+import { COMMIT_BYTES } from '@synod/coordination/limits.ts';
 import type { DiskFloor } from '../base/disk/disk-floor.ts';
 import { PasswordHasher } from '../base/passwords/password-hasher.ts';
 import { CLOCK } from '../base/runtime/runtime.ts';
 import type { SharedSettings } from '../engine/groups/group-surroundings.ts';
 import type { MemberConfig } from '../host/member-config.ts';
+import { memoryLimitOf, UNWRITTEN_MEMORY_SHARE } from '../host/memory-limit.ts';
 import { isLoginSecret } from '../services/access-keys/secret-seal.ts';
 import { COMMAND_OVERHEAD_BYTES } from './limits.ts';
 import type { ReplicaOwner } from './open-member-replica.ts';
@@ -31,7 +33,11 @@ export function sharedSettings(
     leaderRank: config.leaderRank ?? DEFAULT_LEADER_RANK,
     isDiskFull: () => disk.ownFigures.some(({ freeBytes, floorBytes }) => freeBytes < floorBytes),
     simpleTokenTtlMs: config.auth.simpleTokenTtlMs,
-    paces: { ...SHIPPED_PACES, ...config.paces },
+    paces: {
+      ...SHIPPED_PACES,
+      commitsBehindMax: (UNWRITTEN_MEMORY_SHARE * memoryLimitOf(config)) / COMMIT_BYTES,
+      ...config.paces,
+    },
   };
 }
 

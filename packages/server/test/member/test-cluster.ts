@@ -80,6 +80,7 @@ export interface ClusterOptions {
   readonly keepsPorts?: boolean;
   readonly autoRepair?: boolean;
   readonly workers?: number;
+  readonly paces?: MemberConfig['paces'] & {};
   readonly strictReconfiguration?: boolean;
   readonly connectionsMax?: number;
   readonly connectionsPerAddressMax?: number;
@@ -442,6 +443,7 @@ function configOf(
       },
     },
     backups: options.backups ?? {},
+    ...(options.paces && { paces: options.paces }),
     ...(options.workers && { workers: options.workers }),
     accessKeyPassphrases: ['a passphrase that only the tests use'],
     ...tls,

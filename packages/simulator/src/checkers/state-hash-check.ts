@@ -49,6 +49,10 @@ export class HashedMachine implements StateMachine {
     return this.machine.isSettled;
   }
 
+  waitsForStore(go: () => void): boolean {
+    return this.machine.waitsForStore(go);
+  }
+
   apply(entries: readonly Entry[]): void {
     let from = 0;
     for (let i = 0; i < entries.length; i++) {

@@ -17,6 +17,13 @@ export function guardedMachine(machine: StateMachine, guard: (work: () => void) 
       return machine.isSettled;
     },
     apply: (entries) => guard(() => machine.apply(entries)),
+    waitsForStore(go) {
+      let waits = false;
+      guard(() => {
+        waits = machine.waitsForStore?.(go) === true;
+      });
+      return waits;
+    },
     persist: (done) => guard(() => machine.persist(done)),
     capture: () => machine.capture(),
     partialImages: machine.partialImages,
