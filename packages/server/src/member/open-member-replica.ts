@@ -186,7 +186,12 @@ export function journalOptions(
       findMissingEntry(found, machine.appliedIndex),
     group,
     disk,
-    segmentBytesNow: () => segmentBytesIn(config.journalDirectory ?? config.dataDirectory),
+    // A start reads a segment whole, while the state is in memory already.
+    segmentBytesNow: () =>
+      Math.min(
+        segmentBytesIn(config.journalDirectory ?? config.dataDirectory),
+        Math.floor(LOG_MEMORY_SHARE * memoryLimitOf(config)),
+      ),
     ...(journalSegmentBytes === undefined ? {} : { segmentBytes: journalSegmentBytes }),
     identity: {
       protocol: config.protocol,

@@ -1,10 +1,12 @@
-/** Rows that the store has yet to write do not pile up in memory. */
+/** What a start holds in memory besides the state: rows that the store has yet to write, and a segment of the journal. */
 import assert from 'node:assert/strict';
+import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { Upkeep } from '@synod/coordination/member/upkeep.ts';
 import { until } from '@synod/network/test/until.ts';
 import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
 import { sharedSettings } from '../../src/member/member-settings.ts';
+import { journalOptions } from '../../src/member/open-member-replica.ts';
 import { queueMember } from '../capabilities/queues/queue-member.ts';
 
 const MIB = 2 ** 20;
@@ -15,6 +17,14 @@ test('S12 the store may be further behind with more memory', () => {
     return sharedSettings(owner as never, undefined as never, () => []).paces.commitsBehindMax;
   };
   assert.deepEqual([256 * MIB, 4096 * MIB].map(commitsAt), [4, 64]);
+});
+
+test('a segment of the journal, which a start reads whole, fits a small memory limit', () => {
+  const id = '1'.padStart(16, '0');
+  const config = { memoryBytesMax: 256 * MIB, dataDirectory: tmpdir() };
+  const owner = { config, identity: { memberId: id, clusterId: id }, tuning: {} };
+  const { segmentBytesNow } = journalOptions(owner as never, { founders: [id] } as never);
+  assert.ok(segmentBytesNow!() <= 16 * MIB);
 });
 
 test('S12 a group applies no more entries while its store is far behind, and goes on after a commit', async (t) => {
