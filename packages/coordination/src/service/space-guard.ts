@@ -61,9 +61,15 @@ export class SpaceGuard {
    * @param retry is called later if the answer is `later`: history has then made room
    */
   admits(command: StateCommand, retry?: () => void): boolean | 'later' {
-    if (this.storeBytesMax === Number.POSITIVE_INFINITY) return true;
+    const { isMemoryFull } = this;
+    if (this.storeBytesMax === Number.POSITIVE_INFINITY && !isMemoryFull) return true;
     const bytes = this.parts.machine.modules.named(command.module).spaceOf(command);
     if (bytes === 0) return true;
+    // The alarm refuses a command only after the log has held it in memory.
+    if (isMemoryFull) {
+      this.raiseForMemory();
+      return false;
+    }
     if (this.storedBytes + this.admittedBytes + bytes < this.storeBytesMax) {
       this.admittedBytes += bytes;
       return true;
@@ -90,7 +96,7 @@ export class SpaceGuard {
     if (this.isMemoryFull) {
       // The index of history takes memory too.
       if (hasAlarm) this.shed();
-      if (this.own() === undefined) this.ask('raise');
+      this.raiseForMemory();
       return;
     }
     if (!hasAlarm && this.storeBytesMax === Number.POSITIVE_INFINITY) return;
@@ -130,6 +136,11 @@ export class SpaceGuard {
   private raise(): void {
     if (this.own() !== undefined || !this.ask('raise')) return;
     this.parts.raised(this.storedBytes + this.admittedBytes, this.storeBytesMax);
+  }
+
+  /** A full observer stops only its own clients. */
+  private raiseForMemory(): void {
+    if (this.own() === undefined && this.parts.replica.status().role !== 'observer') this.ask('raise');
   }
 
   private clear(): void {

@@ -269,3 +269,12 @@ test('a full memory raises the alarm, also without a quota, until there is room'
   tickAt(0);
   assert.deepEqual(kinds(), ['raise', 'clear']);
 });
+
+test('a full memory keeps writes out of the log, and at an observer raises no alarm', () => {
+  const { guard, world, tickAt, kinds } = subject(Number.POSITIVE_INFINITY, { isMemoryFull: () => true });
+  world.role = 'observer';
+  tickAt(0);
+  assert.deepEqual([guard.admits(put(1)), guard.admits(DELETE), kinds()], [false, true, []]);
+  world.role = 'follower';
+  assert.deepEqual([guard.admits(put(1)), kinds()], [false, ['raise']]);
+});
