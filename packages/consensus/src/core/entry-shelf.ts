@@ -9,6 +9,8 @@ const BLOCK_ENTRIES = 64;
 /** Copying more would cost more than the objects do. */
 const PACKED_BYTES_MAX = 128 * 1024;
 
+const NO_BLOCK = -BLOCK_ENTRIES;
+
 type LooseBlock = (Entry | undefined)[];
 
 /** Commands of one epoch, without gaps. */
@@ -22,6 +24,9 @@ interface PackedBlock {
 export class EntryShelf {
   /** Block n has the indexes from n × BLOCK_ENTRIES on. */
   private readonly blocks = new Map<number, LooseBlock | PackedBlock>();
+  /** The loose block that was written last, and its first index. Nearly all reads and writes are there, and need no look-up. */
+  private open: LooseBlock = [];
+  private openFrom = NO_BLOCK;
   /** Entries up to here are removed. Monotonic. */
   private trimmedIndex: number;
   /** Blocks below this one were considered for packing. Monotonic. */
@@ -38,6 +43,7 @@ export class EntryShelf {
 
   at(index: number): Entry | undefined {
     if (index <= this.trimmedIndex) return undefined;
+    if (this.isOpen(index)) return this.open[index - this.openFrom];
     const block = this.blocks.get(blockOf(index));
     const place = index % BLOCK_ENTRIES;
     if (block === undefined || Array.isArray(block)) return block?.[place];
@@ -68,13 +74,14 @@ export class EntryShelf {
   /** Removes `index` and everything below. It may lie above the last entry. */
   trim(index: number): void {
     for (const [number, block] of this.blocks) {
-      const last = Math.min(index, (number + 1) * BLOCK_ENTRIES - 1);
-      for (let gone = Math.max(this.trimmedIndex + 1, number * BLOCK_ENTRIES); gone <= last; gone++) {
-        const place = gone % BLOCK_ENTRIES;
-        if (Array.isArray(block)) this.set(gone, undefined);
-        else this.bytes -= block.offsets[place + 1]! - block.offsets[place]! + ENTRY_OVERHEAD_BYTES;
-      }
-      if (number < blockOf(index + 1)) this.blocks.delete(number);
+      const first = number * BLOCK_ENTRIES;
+      const from = Math.max(0, this.trimmedIndex + 1 - first);
+      const to = Math.min(BLOCK_ENTRIES, index + 1 - first);
+      if (Array.isArray(block))
+        for (let place = from; place < to; place++) this.set(first + place, undefined);
+      else if (from < to)
+        this.bytes -= block.offsets[to]! - block.offsets[from]! + (to - from) * ENTRY_OVERHEAD_BYTES;
+      if (to === BLOCK_ENTRIES) this.replace(number, undefined);
     }
     this.trimmedIndex = index;
     this.lastIndex = Math.max(this.lastIndex, index);
@@ -85,23 +92,38 @@ export class EntryShelf {
     this.firstUnapplied = Math.max(this.firstUnapplied, blockOf(this.trimmedIndex));
     for (; this.firstUnapplied < blockOf(index); this.firstUnapplied++) {
       const block = this.blocks.get(this.firstUnapplied);
-      if (Array.isArray(block)) this.blocks.set(this.firstUnapplied, packed(block) ?? block);
+      if (Array.isArray(block)) this.replace(this.firstUnapplied, packed(block) ?? block);
     }
   }
 
   private set(index: number, entry: Entry | undefined): void {
-    const block = this.loose(blockOf(index));
-    const before = block[index % BLOCK_ENTRIES];
+    if (!this.isOpen(index)) {
+      this.open = this.loose(blockOf(index));
+      this.openFrom = blockOf(index) * BLOCK_ENTRIES;
+    }
+    const before = this.open[index - this.openFrom];
     if (before !== undefined) this.bytes -= entryBytes(before);
     if (entry !== undefined) this.bytes += entryBytes(entry);
-    block[index % BLOCK_ENTRIES] = entry;
+    this.open[index - this.openFrom] = entry;
+  }
+
+  private isOpen(index: number): boolean {
+    return index >= this.openFrom && index < this.openFrom + BLOCK_ENTRIES;
+  }
+
+  private replace(number: number, block: LooseBlock | PackedBlock | undefined): void {
+    if (block === undefined) this.blocks.delete(number);
+    else this.blocks.set(number, block);
+    if (number * BLOCK_ENTRIES === this.openFrom) this.openFrom = NO_BLOCK;
   }
 
   private loose(number: number): LooseBlock {
     const block = this.blocks.get(number);
     if (Array.isArray(block)) return block;
-    const loose: LooseBlock = [];
-    while (loose.length < BLOCK_ENTRIES) loose.push(block && this.at(number * BLOCK_ENTRIES + loose.length));
+    const loose: LooseBlock = new Array(BLOCK_ENTRIES);
+    if (block !== undefined)
+      for (let place = 0; place < BLOCK_ENTRIES; place++)
+        loose[place] = this.at(number * BLOCK_ENTRIES + place);
     this.blocks.set(number, loose);
     return loose;
   }
