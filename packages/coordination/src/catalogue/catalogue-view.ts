@@ -82,9 +82,9 @@ function inGroup<Facts>(view: RecordView<Facts>, group: string): Stored<Facts>[]
 
 function* inSteps<Facts>(view: RecordView<Facts>, group?: string): RecordSteps<Facts> {
   const keys = yield* sortedInSteps(view.keys(group), byBytes);
-  return {
-    *[Symbol.iterator]() {
-      for (const key of keys) yield view.get(key)!;
-    },
-  };
+  return { [Symbol.iterator]: () => recordsOf(view, keys) };
+}
+
+function* recordsOf<Facts>(view: RecordView<Facts>, keys: readonly string[]): Generator<Stored<Facts>> {
+  for (const key of keys) yield view.get(key)!;
 }

@@ -57,17 +57,17 @@ export function noMesh(call: ConsulCall): Promise<ConsulAnswer> {
 
 function nodes(call: ConsulCall): Promise<ConsulAnswer> {
   const [isWanted, passes] = [nodeFilterOf(call), filterOf(call, NODE)];
-  return readCatalogue(call, ofTables('nodes'), function* (catalogue, permits) {
-    yield* nearestFirst(
+  return readCatalogue(call, ofTables('nodes'), (catalogue, permits) =>
+    nearestFirst(
       call,
-      yield* catalogue.nodes(),
+      catalogue.nodes(),
       ({ facts }) => facts.name,
       (one) =>
         permits.sees('node', one.facts.name) && isWanted(one.facts)
           ? passing(passes, nodeAnswer(one, call.member.datacenter))
           : undefined,
-    );
-  });
+    ),
+  );
 }
 
 /** What filters see of a node that the caller may not read. Otherwise their matches would reveal it. */
@@ -108,10 +108,10 @@ function service(call: ConsulCall): Promise<ConsulAnswer> {
   const name = required(call, 'service', 'service name');
   const [isWanted, passes] = [nodeFilterOf(call), filterOf(call, SERVICE_NODE)];
   const hasTags = tagFilterOf(call);
-  return readCatalogue(call, ofService(name), function* (catalogue, permits) {
-    yield* nearestFirst(
+  return readCatalogue(call, ofService(name), (catalogue, permits) =>
+    nearestFirst(
       call,
-      yield* catalogue.instancesOf(name),
+      catalogue.instancesOf(name),
       ({ facts }) => facts.node,
       (one) => {
         if (!seesInstance(permits, name, one.facts) || !hasTags(one.facts)) return undefined;
@@ -120,8 +120,8 @@ function service(call: ConsulCall): Promise<ConsulAnswer> {
           ? passing(passes, serviceNodeAnswer(one, on, call.member.datacenter))
           : undefined;
       },
-    );
-  });
+    ),
+  );
 }
 
 /** `?tag=`, repeatable: an instance must have all of them, in any case. */

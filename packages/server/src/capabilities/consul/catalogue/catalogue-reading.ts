@@ -28,7 +28,10 @@ export interface CatalogueWait {
   readonly topics: readonly string[];
 }
 
-/** Yields the items of a list, or returns the whole answer. */
+/**
+ * Yields the items of a list, or returns the whole answer. For a common read, do not write it as `function*` inside the handler: V8
+ * makes a new prototype and hidden class for each such function, which only a full collection frees.
+ */
 export type CatalogueSteps = (catalogue: CatalogueView, permits: Permits) => ListSteps<unknown>;
 
 /** Answers a read, which may block. Without `list` the answer is an empty list. */
@@ -129,10 +132,11 @@ function nearOf(call: ConsulCall): string {
 /** As `shownInSteps`. Members do not measure how far nodes are from each other, so only the node of `?near` comes first. */
 export function* nearestFirst<Item>(
   call: ConsulCall,
-  records: Iterable<Item>,
+  finding: Generator<void, Iterable<Item>, void>,
   nodeOf: (record: Item) => string,
   show: (record: Item) => unknown,
 ): ListSteps<void> {
+  const records = yield* finding;
   const near = nearOf(call);
   if (near === '') return yield* shownInSteps(records, show);
   for (const isNear of [true, false])

@@ -43,10 +43,10 @@ function service(call: ConsulCall): Promise<ConsulAnswer> {
   const name = required(call, 'service', 'service name');
   const [isWanted, passes, hasTags] = [nodeFilterOf(call), filterOf(call, SERVICE_ENTRY), tagFilterOf(call)];
   const needsPassing = asksForPassing(call);
-  return readCatalogue(call, ofService(name), function* (catalogue, permits) {
-    yield* nearestFirst(
+  return readCatalogue(call, ofService(name), (catalogue, permits) =>
+    nearestFirst(
       call,
-      yield* catalogue.instancesOf(name),
+      catalogue.instancesOf(name),
       ({ facts }) => facts.node,
       (one) => {
         if (!seesInstance(permits, name, one.facts) || !hasTags(one.facts)) return undefined;
@@ -63,8 +63,8 @@ function service(call: ConsulCall): Promise<ConsulAnswer> {
           Checks: own.map((check) => answerIn(catalogue, check)),
         });
       },
-    );
-  });
+    ),
+  );
 }
 
 /** `?passing`, alone or with a boolean. @throws ConsulError */
@@ -89,10 +89,10 @@ function readChecks(
 ): Promise<ConsulAnswer> {
   const [isWanted, passes] = [nodeFilterOf(call), filterOf(call, CHECK)];
   const waits = ofTables('checks', 'services', ...(call.query.has('node-meta') ? (['nodes'] as const) : []));
-  return readCatalogue(call, waits, function* (catalogue, permits) {
-    yield* nearestFirst(
+  return readCatalogue(call, waits, (catalogue, permits) =>
+    nearestFirst(
       call,
-      yield* find(catalogue),
+      find(catalogue),
       ({ facts }) => facts.node,
       (check) => {
         const { facts } = check;
@@ -103,8 +103,8 @@ function readChecks(
           isWanted(nodeOf(catalogue, facts.node).facts);
         return isShown ? passing(passes, answerIn(catalogue, check)) : undefined;
       },
-    );
-  });
+    ),
+  );
 }
 
 function node(call: ConsulCall): Promise<ConsulAnswer> {

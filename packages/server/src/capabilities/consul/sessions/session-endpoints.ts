@@ -123,17 +123,23 @@ async function list(
     known = sessions;
     return { answer: empty({ index: sessions.index }), topics: [SESSIONS_CHANGED] };
   });
-  function* steps(all: readonly SessionFacts[], index: number): ListSteps {
-    const permits = new Permits(known.rights, caller, service.authEnabled);
-    yield* shownInSteps(all, (one) => (permits.sees('session', one.node) ? shown(one) : undefined));
-    permits.check();
-    return { index, hasHidden: permits.hasHidden };
-  }
   return await longJson(call, {
     version: () => known.index,
     begin: () =>
-      readModule(service, sessionsModule, false, (sessions) => steps([...choose(sessions)], sessions.index)),
+      readModule(service, sessionsModule, false, (sessions) =>
+        steps(
+          [...choose(sessions)],
+          sessions.index,
+          new Permits(sessions.rights, caller, service.authEnabled),
+        ),
+      ),
   });
+}
+
+function* steps(all: readonly SessionFacts[], index: number, permits: Permits): ListSteps {
+  yield* shownInSteps(all, (one) => (permits.sees('session', one.node) ? shown(one) : undefined));
+  permits.check();
+  return { index, hasHidden: permits.hasHidden };
 }
 
 /** Undefined: no session has such an id. @throws ConsulError */
