@@ -211,6 +211,24 @@ function listingRow(
 }
 
 const FILE_ROWS: readonly CostRow[] = [
+  {
+    name: 'files: the next step of a listing, after a write',
+    of: 'files in the trash',
+    n: 100,
+    async run(n, meter) {
+      const files = new LoneState();
+      files.auditInterval = Number.POSITIVE_INFINITY;
+      const trash = numbers(n).map((at) => ({ key: `b${at}` }));
+      for (const { key } of [{ key: 'a' }, { key: 'b' }, ...trash, { key: 'c' }]) files.put(key);
+      files.change('remove', { bucket, files: trash });
+      const question = { bucket, prefix: '', limit: 3 };
+      const { resume } = files.ask('listSome', { ...question, rowsMax: 1 });
+      files.put('other');
+      await repeat(meter, () =>
+        assert.equal(files.ask('listSome', { ...question, resume }).entries.length, 2),
+      );
+    },
+  },
   listingRow('listSome', { of: 'files in a folder', delimiter: '/' }, (files, name) =>
     files.put(`a/${name}`),
   ),

@@ -33,10 +33,30 @@ async function countReads(meter: Meter, consul: ConsulClient, path: string, leng
     assert.equal((answer as unknown[]).length, length);
   };
   await sleep(QUIET_MS);
-  for (const at of numbers(READS)) await read(READS + at);
+  const prototypes = await generatorPrototypesOf(async () => {
+    for (const at of numbers(READS)) await read(READS + at);
+  });
+  meter.note('prototypes of generators', Math.floor(prototypes / READS));
   await meter.steps(async () => {
     for (const at of numbers(READS)) await read(at);
   }, READS);
+}
+
+/** Every evaluation of `function*` makes a prototype and a hidden class, which only a full collection frees. */
+async function generatorPrototypesOf(work: () => Promise<void>): Promise<number> {
+  const shared: Generator = Object.getPrototypeOf(function* () {}).prototype;
+  const { next } = shared;
+  const seen = new Set<object>();
+  shared.next = function (...value) {
+    seen.add(Object.getPrototypeOf(this));
+    return next.apply(this, value);
+  };
+  try {
+    await work();
+  } finally {
+    shared.next = next;
+  }
+  return seen.size;
 }
 
 /** A member with `app/a`, and with so many keys below `app/b/`. */

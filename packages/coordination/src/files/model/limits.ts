@@ -39,6 +39,8 @@ export const PAGE_ATTRIBUTES_LENGTH_MAX = 2 * MIB;
 export const QUESTION_ROWS_MAX = 2000;
 /** The same for a client's listing. Reading and passing them on takes about two milliseconds. */
 export const LISTING_STEP_ROWS = 256;
+/** If more names end while one page is listed, the rest of the page also visits the names in the trash. */
+export const ENDED_NAMES_MAX = 2000;
 /** Rows or blobs that one command of upkeep changes. */
 export const BATCH_MAX = 256;
 

@@ -79,6 +79,7 @@ export class FilesState implements ModuleState<FilesCommand, FilesResult> {
   load(): void {
     this.store.disks.load();
     this.store.ledger.load();
+    this.store.tree.ended.reset(this.store.buckets.revision);
   }
 
   /** The group has no users. */

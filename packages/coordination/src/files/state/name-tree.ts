@@ -3,6 +3,7 @@
  * all of it. A row that is replaced goes to the history with the span of revisions in which it was true.
  */
 import { present } from '../../state/present.ts';
+import { EndedNames } from './ended-names.ts';
 import type { FileParts } from './file-parts.ts';
 import {
   type BucketEdit,
@@ -62,6 +63,7 @@ export function parentOf(key: ByteText): ByteText {
 export class NameTree {
   /** The names that were looked up. Whoever measures work resets it. */
   lookups = 0;
+  readonly ended = new EndedNames();
   private readonly tables: FileTables;
   private readonly parts: FileParts;
 
@@ -205,6 +207,7 @@ export class NameTree {
     const historyKey = numberKey(folder) + endedKey(name) + numberKey(revision);
     this.tables.names.remove(numberKey(folder) + name);
     this.tables.history.put(historyKey, row);
+    this.ended.add(folder, name, revision);
     const trashKey = numberKey(bucket.id, nowMs, nextSerial(this.tables));
     if (trash.ownedFolder !== 0 && trash.shownAs !== undefined)
       this.tables.wholeFolders.put(numberKey(trash.ownedFolder), trashKey);
@@ -303,7 +306,7 @@ export class NameTree {
     const names =
       walk.at === undefined
         ? this.tables.names.scan(numberKey(folder), first)
-        : this.pastNames(folder, first, walk.at);
+        : this.pastNames(folder, first, walk.at, this.formerNames(folder, first, walk));
     for (const [name, row] of names) {
       const key = base + name;
       const isEntered =
@@ -313,18 +316,33 @@ export class NameTree {
     }
   }
 
+  /** The names in the history that may have had a meaning at the walk's revision. */
+  private *formerNames(
+    folder: number,
+    first: ByteText,
+    { at = 0, showsErased }: NameWalk,
+  ): Generator<ByteText, void> {
+    // Only for a listing. Members know different lists, and a change must take the same steps on all of them.
+    const ended = showsErased ? this.ended.after(at, folder) : undefined;
+    if (ended !== undefined) return yield* ended.filter((name) => name >= first);
+    for (let from = endedKey(first); ; ) {
+      const found = this.tables.history.first(numberKey(folder), from);
+      if (found === undefined) return;
+      const name = endedTextIn(found[0]);
+      yield name;
+      from = endedKey(name) + AFTER_ALL;
+    }
+  }
+
   /** Merges the names of the present with those of the history. */
   private *pastNames(
     folder: number,
     first: ByteText,
     at: number,
+    formerNames: Iterator<ByteText, void>,
   ): Generator<readonly [ByteText, NameRow | undefined]> {
     const present = this.tables.names.scan(numberKey(folder), first);
-    const formerFrom = (from: string): ByteText => {
-      const found = this.tables.history.first(numberKey(folder), from);
-      return found === undefined ? AFTER_ALL : endedTextIn(found[0]);
-    };
-    let former = formerFrom(endedKey(first));
+    let former = formerNames.next().value ?? AFTER_ALL;
     let current = present.next();
     while (!current.done || former !== AFTER_ALL) {
       if (!current.done && current.value[0] < former) {
@@ -334,7 +352,7 @@ export class NameTree {
       } else {
         yield [former, this.child(folder, former, at)];
         if (!current.done && current.value[0] === former) current = present.next();
-        former = formerFrom(endedKey(former) + AFTER_ALL);
+        former = formerNames.next().value ?? AFTER_ALL;
       }
     }
   }
