@@ -12,6 +12,7 @@ import type { Caller, Refusal } from '../state/caller.ts';
 import { ChangeWaiters } from '../state/change-waiters.ts';
 import { plain } from '../state/plain-name.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
+import { TextMap } from '../state/text-map.ts';
 import { type Key, type LeaseId, leaseId, type SessionId, sessionId } from '../state/values.ts';
 import type { Losses, NodeChecks } from './node-checks.ts';
 import type {
@@ -58,8 +59,8 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
   private readonly sessions = new Map<SessionId, Session>();
   /** By lease. */
   private readonly byLease = new Map<LeaseId, Session>();
-  /** By the node's plain name, in the order of their creation. */
-  private readonly byNode = new Map<string, Set<Session>>();
+  /** By each node and check that they depend on (`groupOf`), in the order of their creation. */
+  private readonly byGroup = new TextMap<string, Set<Session>>();
   /** Rises with every change of the sessions. Monotonic. Durable. */
   index = 1;
   /**
@@ -100,7 +101,7 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
     const knownDelays = this.delayCount;
     this.sessions.clear();
     this.byLease.clear();
-    this.byNode.clear();
+    this.byGroup.clear();
     this.index = 1;
     this.delayCount = 0;
     this.longestDelayNs = 0;
@@ -159,7 +160,7 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
   }
 
   hasAnyOn(node: string): boolean {
-    return this.byNode.has(plain(node));
+    return this.byGroup.has(groupOf(node));
   }
 
   keysLockedBy(id: SessionId): Iterable<Key> {
@@ -173,10 +174,7 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
 
   /** A check turned critical, or is gone. Ends the sessions that depend on it. */
   endOfCheck(entry: EntryInProgress, node: string, check: string): Generator<void, void> {
-    return this.end(
-      entry,
-      this.on(node).filter(({ facts }) => needsCheck(facts, { node, id: check })),
-    );
+    return this.end(entry, this.on(node, check));
   }
 
   /** A node is gone. Ends its sessions. */
@@ -229,8 +227,8 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
   private add(facts: SessionFacts): void {
     const session: Session = { facts, keys: new SortedKeys(), freed: [] };
     this.sessions.set(facts.id, session);
-    const node = plain(facts.node);
-    this.byNode.set(node, (this.byNode.get(node) ?? new Set<Session>()).add(session));
+    for (const group of groupsOf(facts))
+      this.byGroup.set(group, (this.byGroup.get(group) ?? new Set<Session>()).add(session));
     if (facts.leaseSeconds > 0) this.byLease.set(leaseOfSession(facts.id), session);
   }
 
@@ -245,8 +243,8 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
     return this.end(entry, session === undefined ? [] : [session]);
   }
 
-  private on(node: string): Session[] {
-    return [...(this.byNode.get(plain(node)) ?? [])];
+  private on(node: string, check?: string): Session[] {
+    return [...(this.byGroup.get(groupOf(node, check)) ?? [])];
   }
 
   /** Ends sessions, their leases and their locks in one revision. */
@@ -255,8 +253,10 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
       const { facts, keys, freed } = session;
       const { id, lockDelayNs } = facts;
       this.sessions.delete(id);
-      const neighbours = this.byNode.get(plain(facts.node));
-      if (neighbours?.delete(session) && neighbours.size === 0) this.byNode.delete(plain(facts.node));
+      for (const group of groupsOf(facts)) {
+        const neighbours = this.byGroup.get(group);
+        if (neighbours?.delete(session) && neighbours.size === 0) this.byGroup.delete(group);
+      }
       this.backend.remove(SESSIONS_TABLE, sessionRowKey(id));
       const isDelayed = lockDelayNs > 0 && keys.size + freed.length > 0;
       if (isDelayed) {
@@ -287,6 +287,14 @@ export class Sessions implements ModuleState<SessionCommand, SessionResult> {
     this.backend.put(SESSIONS_TABLE, COUNTERS_ROW_KEY, encodeCounters({ index, delayCount, longestDelayNs }));
     this.waiters.changed(SESSIONS_CHANGED);
   }
+}
+
+function groupOf(node: string, check?: string): string {
+  return JSON.stringify(check === undefined ? [plain(node)] : [plain(node), plain(check)]);
+}
+
+function groupsOf({ node, nodeChecks, serviceChecks }: SessionFacts): string[] {
+  return [undefined, ...nodeChecks, ...serviceChecks].map((check) => groupOf(node, check));
 }
 
 function isOn(session: SessionFacts, node: string): boolean {
