@@ -1,24 +1,20 @@
-/** Connects recovery to a starting member's journals and to `recovery.json`, and turns its errors into failures of the start. */
+/** Connects recovery to a starting member's journals, and turns its errors into failures of the start. */
 
-import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { AssertionFailure, type Disk, groupNumber, JOURNAL_DIRECTORY } from '@synod/consensus';
 import { beginEmptyAt, type CoordinationMachine } from '@synod/coordination';
 import { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
-import type { GroupIdentity, RecoveryStore } from '@synod/coordination/control/recovery/recovery-record.ts';
-import { makeDirectory, writeWhole } from '@synod/network/files/durable-files.ts';
+import type { GroupIdentity } from '@synod/coordination/control/recovery/recovery-record.ts';
+import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import type { Log } from '../base/log/log.ts';
 import { groupDirectory } from '../engine/groups/group-directory.ts';
 import { EndRecordingDisk } from '../engine/storage/journal-end.ts';
 import { LmdbBackend } from '../engine/storage/lmdb-backend.ts';
 import { deleteState, forgetAwaitedState, lackOfState } from '../engine/storage/replaced-state.ts';
+import { recoveryFile } from '../services/control/recovery-file.ts';
 import { journalOptions, type ReplicaOwner } from './open-member-replica.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
-
-const RECOVERY_FILE = 'recovery.json';
-/** Version 2 adds `outdated`, which an earlier release must not ignore. A file without it keeps version 1, so a member can go back. */
-const FILE_VERSION = 2;
 
 /** @throws StartFailure */
 export function openRecovery(owner: ReplicaOwner, machine: CoordinationMachine, log: Log): MemberRecovery {
@@ -102,26 +98,4 @@ function obstacleOf({ identity, machine, awaitsState }: RecoveringMember): strin
   return member.isLearner
     ? `it is a learner. ${remedy} Or start it without the flag, and run synod recover.`
     : undefined;
-}
-
-/** `recovery.json` in the data directory. */
-export function recoveryFile(dataDirectory: string): RecoveryStore {
-  const path = join(dataDirectory, RECOVERY_FILE);
-  return {
-    read() {
-      if (!existsSync(path)) return undefined;
-      try {
-        const { version, ...facts } = JSON.parse(readFileSync(path, 'utf8'));
-        if (version !== 1 && version !== FILE_VERSION)
-          throw new Error(`it has version ${version}, and this release reads up to ${FILE_VERSION}`);
-        return facts;
-      } catch (cause) {
-        throw new Error(`${path} cannot be read: ${(cause as Error).message}`, { cause });
-      }
-    },
-    write(facts) {
-      const version = facts.outdated === undefined ? 1 : FILE_VERSION;
-      writeWhole(path, `${JSON.stringify({ version, ...facts })}\n`);
-    },
-  };
 }

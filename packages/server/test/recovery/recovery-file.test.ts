@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { recoveryFile } from '../../src/member/open-recovery.ts';
+import { recoveryFile } from '../../src/services/control/recovery-file.ts';
 import { scratchDirectory } from '../cli/synod-process.ts';
 
 const FIRST = { lost: ['00000000000000a1'], orders: [] };

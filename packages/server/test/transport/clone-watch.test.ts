@@ -1,7 +1,7 @@
 /** Two processes with one member's id are noticed, and a member that restarts or moves is not taken for two. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CloneWatch } from '../../src/engine/transport/peer-transport.ts';
+import { CloneWatch } from '../../src/engine/transport/clone-watch.ts';
 
 /** Each word is the origin of a new link: a letter for its place, and a digit for its life. */
 function clonesAfter(words: string, askedMs = 0): unknown {

@@ -1,7 +1,7 @@
 /** The estimate of a round trip tells a far peer from one that stalled. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RoundTripGauge } from '../../src/engine/transport/pings.ts';
+import { RoundTripGauge } from '../../src/engine/transport/round-trip-gauge.ts';
 
 /** Each list has the answers of one ping interval. Returns the estimate after each. */
 function estimates(...intervals: number[][]) {

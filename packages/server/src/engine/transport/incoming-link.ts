@@ -41,8 +41,9 @@ import {
 } from './handshake.ts';
 import { decodeIntroduction, encodeIntroduction, type Introduction } from './introduction.ts';
 import { STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
+import { LinkProgress } from './link-progress.ts';
 import { mayBeStreamRequest, STREAM_REQUEST_BYTES } from './peer-streams.ts';
-import { LinkProgress, type PingEvents, Pings, signOfLife } from './pings.ts';
+import { type PingEvents, Pings, signOfLife } from './pings.ts';
 
 export interface IncomingLinkOwner {
   /** Decides whether to accept this peer. */

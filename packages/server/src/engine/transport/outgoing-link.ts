@@ -34,7 +34,8 @@ import {
   type Hello,
 } from './handshake.ts';
 import { RARE_PING_INTERVALS, STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
-import { LinkProgress, type PingEvents, Pings, signOfLife } from './pings.ts';
+import { LinkProgress } from './link-progress.ts';
+import { type PingEvents, Pings, signOfLife } from './pings.ts';
 
 /** The kind of a failure that only the log needs, because no peer has refused anything. */
 export const NO_ANSWER = 'noAnswer';

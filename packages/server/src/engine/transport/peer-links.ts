@@ -9,7 +9,8 @@ import type { IncomingLinks } from './incoming-links.ts';
 import { LATE_AFTER_MS, STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
 import { OutgoingLink, type OutgoingLinkEvents } from './outgoing-link.ts';
 import type { StreamRoute } from './peer-streams.ts';
-import { type PingEvents, RoundTripGauge } from './pings.ts';
+import type { PingEvents } from './pings.ts';
+import { RoundTripGauge } from './round-trip-gauge.ts';
 
 export interface PeerLinksParts {
   readonly route: StreamRoute;

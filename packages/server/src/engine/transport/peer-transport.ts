@@ -22,6 +22,7 @@ import type { ListeningPorts } from '@synod/network/tls/listening-ports.ts';
 import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import { type ConnectionRefusal, RefusalLog } from '../../base/log/refusal-log.ts';
+import { CloneWatch } from './clone-watch.ts';
 import type { ClusterFacts } from './cluster-question.ts';
 import type { PeerAddress } from './dial-peer.ts';
 import type { ReplicaFrame } from './frames.ts';
@@ -436,37 +437,4 @@ export class PeerTransport implements Transport {
 
 function describe(addresses: readonly SocketAddress[]): string {
   return JSON.stringify(addresses);
-}
-
-export interface LinkOrigin {
-  /** Where the link comes from, and where its process says that it listens. */
-  readonly place: string;
-  readonly life: number;
-}
-
-/**
- * Notices two processes with the id of one member, as after a machine was cloned with its data. Each new link replaces that of the other
- * process, so they take turns. A member that restarts or moves never comes back as what it was before.
- */
-export class CloneWatch {
-  /** By peer: the origins of its last three links, newest first. Those that repeat the one before are left out. */
-  private readonly origins = new Map<string, (LinkOrigin & { readonly atMs: number })[]>();
-
-  connected(peer: string, origin: LinkOrigin, nowMs: number): void {
-    const known = this.origins.get(peer) ?? [];
-    if (!isSame(origin, known[0])) this.origins.set(peer, [{ ...origin, atMs: nowMs }, ...known.slice(0, 2)]);
-  }
-
-  /** By peer: the places of its two processes. */
-  clones(nowMs: number): Map<string, string[]> {
-    const found = new Map<string, string[]>();
-    for (const [peer, [last, other, first]] of this.origins)
-      if (isSame(last!, first) && nowMs - other!.atMs < RECENT_MS)
-        found.set(peer, [...new Set([last!.place, other!.place])].sort());
-    return found;
-  }
-}
-
-function isSame(one: LinkOrigin, other: LinkOrigin | undefined): boolean {
-  return one.place === other?.place && one.life === other.life;
 }

@@ -1,20 +1,10 @@
 /**
- * The pings that one end of a link sends, and what else shows how a link is doing. A ping travels behind the frames before it, so its
- * answer shows that they have arrived. Nothing else shows that: the kernel takes megabytes at once.
+ * The pings that one end of a link sends. A ping travels behind the frames before it, so its answer shows that they
+ * have arrived. Nothing else shows that: the kernel takes megabytes at once.
  */
-
-import { type LinkKind, type RoundTrip, withRoundTrip } from '@synod/consensus';
 import type { FrameQueue } from './frame-queue.ts';
 import type { PeerFrameReader } from './frames.ts';
 import { BACKLOG_BYTES_MIN, BYTES_BETWEEN_PINGS } from './limits.ts';
-
-/** Members stall most while they start. So the first estimate is the shortest of this many measurements. */
-const FIRST_MEASUREMENTS = 3;
-/** A measurement counts as at most this much more than twice the estimate. */
-const JUMP_MS = 1_000;
-
-/** This much of an unfinished frame counts. Frames on `beat` links are small, so only whole ones count there. */
-const PROGRESS_BYTES_MIN = 8 * 1024;
 
 const PING_BYTES = 8;
 const SIGN_OF_LIFE_BYTES = 4;
@@ -120,47 +110,4 @@ export function signOfLife({ awaitedBytes }: PeerFrameReader): Uint8Array {
   const bytes = Buffer.allocUnsafe(SIGN_OF_LIFE_BYTES);
   bytes.writeUInt32BE(awaitedBytes);
   return bytes;
-}
-
-/**
- * Whether a link's bytes move (W1). A trickle that completes no frame does not count: after a damaged length, the reader would wait
- * for megabytes that pings and heartbeats never fill.
- */
-export class LinkProgress {
-  private bytes = 0;
-
-  /** Takes a chunk that has arrived. Returns whether it shows progress. */
-  isShownBy(kind: LinkKind, chunkBytes: number, completesFrame: boolean): boolean {
-    this.bytes += chunkBytes;
-    if (!completesFrame && (kind === 'beat' || this.bytes < PROGRESS_BYTES_MIN)) return false;
-    this.bytes = 0;
-    return true;
-  }
-}
-
-/** Estimates the round trip to a peer from the answers to pings. A process that stalls should not pass for a far one. */
-export class RoundTripGauge {
-  /** Undefined until a ping is answered. */
-  estimate: RoundTrip | undefined;
-  /** Since the last pulse. A peer that stalled answers many pings at once, and only the last tells the distance. */
-  private shortestMs = Number.POSITIVE_INFINITY;
-  private readonly firstMs: number[] = [];
-
-  answered(milliseconds: number): void {
-    this.shortestMs = Math.min(this.shortestMs, milliseconds);
-    if (this.estimate === undefined) this.pulse();
-  }
-
-  /** Called once a ping interval. Takes one measurement. */
-  pulse(): void {
-    const { estimate, shortestMs, firstMs } = this;
-    if (shortestMs === Number.POSITIVE_INFINITY) return;
-    this.shortestMs = Number.POSITIVE_INFINITY;
-    if (estimate !== undefined && firstMs.length === FIRST_MEASUREMENTS)
-      this.estimate = withRoundTrip(estimate, Math.min(shortestMs, JUMP_MS + 2 * estimate.smoothedMs));
-    else if (firstMs.push(shortestMs) === FIRST_MEASUREMENTS)
-      this.estimate = withRoundTrip(undefined, Math.min(...firstMs));
-    // As variation, it lengthens time-outs at once, and changes no limit of clients yet.
-    else this.estimate = { smoothedMs: 0, variationMs: Math.min(...firstMs) };
-  }
 }
