@@ -1,5 +1,5 @@
 /** Starts a single member as a process of `synod start`, on free ports. */
-import type { TestContext } from 'node:test';
+import type { Ending } from '../member/test-cluster.ts';
 import { freeBasePort, SynodProcess, scratchDirectory } from './synod-process.ts';
 
 export function flags(directory: string, port: number): string[] {
@@ -15,7 +15,7 @@ export function flags(directory: string, port: number): string[] {
 
 /** Resolves when the member serves. */
 export async function ready(
-  context: TestContext,
+  context: Ending,
   environment: Readonly<Record<string, string>> = {},
 ): Promise<{ readonly member: SynodProcess; readonly directory: string; readonly port: number }> {
   const directory = scratchDirectory(context);

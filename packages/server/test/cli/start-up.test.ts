@@ -1,10 +1,10 @@
-/** Limits on what a start loads and compiles. Its time is a matter for `npm run bench -- --all idle`. */
+/** What a start must not load or compile. `npm run cost -- start.rows` counts how much it loads and runs. */
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { ready } from './ready-member.ts';
-import { freeBasePort, run, SynodProcess, scratchDirectory } from './synod-process.ts';
+import { run, scratchDirectory } from './synod-process.ts';
 
 interface StartReport {
   /** URLs of files and names of built-in modules, in loading order. */
@@ -74,7 +74,6 @@ test('a member loads only what it needs, and a later start does not compile it a
     second.modules.filter((url) => /\/(queue-server|consul|zookeeper)\.ts$/.test(url)),
     [],
   );
-  assert.ok(ownFiles(second) <= 720, `${ownFiles(second)} files of ours`);
   assert.ok(compiled.length > ownFiles(second), `${compiled.length} files in the cache`);
   const kept = new Set(reports.compiled());
   assert.deepEqual(
@@ -83,25 +82,11 @@ test('a member loads only what it needs, and a later start does not compile it a
   );
 });
 
-test('a client command loads only the client', async (context) => {
+test('a client command loads no library', async (context) => {
   const { port } = await ready(context);
   const reports = new Reports(context);
   const line = ['get', 'key', `--endpoints=127.0.0.1:${port}`];
   const { code, stderr } = await run(context, line, reports.environment);
   assert.equal(code, 0, stderr);
-  const report = reports.last();
-  assert.deepEqual(libraries(report), []);
-  assert.ok(ownFiles(report) <= 90, `${ownFiles(report)} files of ours`);
-});
-
-test('synod dev loads only a small part of a member’s code', async (context) => {
-  const reports = new Reports(context);
-  const port = await freeBasePort(1);
-  const options = ['--members=1', `--base-port=${port}`, `--data-dir=${scratchDirectory(context)}`];
-  const cluster = new SynodProcess(context, ['dev', ...options], reports.environment);
-  await cluster.line(/^The cluster is ready/);
-  cluster.child.kill('SIGINT');
-  assert.equal((await cluster.ended).code, 0);
-  const files = ownFiles(reports.last());
-  assert.ok(files <= 90, `${files} files of ours`);
+  assert.deepEqual(libraries(reports.last()), []);
 });

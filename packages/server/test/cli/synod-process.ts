@@ -6,9 +6,9 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '@synod/network/test/free-ports.ts';
+import type { Ending as TestEnding } from '../member/test-cluster.ts';
 
 export const MAIN_FILE = fileURLToPath(new URL('../../src/synod.js', import.meta.url));
 
@@ -29,7 +29,7 @@ export class SynodProcess {
   private over = false;
 
   constructor(
-    test: TestContext,
+    test: TestEnding,
     args: readonly string[],
     environment: Readonly<Record<string, string>> = {},
     mainFile = MAIN_FILE,
@@ -84,14 +84,14 @@ export class SynodProcess {
 }
 
 export function run(
-  test: TestContext,
+  test: TestEnding,
   args: readonly string[],
   environment?: Readonly<Record<string, string>>,
 ): Promise<Ending> {
   return new SynodProcess(test, args, environment).ended;
 }
 
-export function scratchDirectory(test: TestContext): string {
+export function scratchDirectory(test: TestEnding): string {
   const directory = mkdtempSync(join(tmpdir(), 'synod-cli-'));
   test.after(() => rmSync(directory, { recursive: true, force: true }));
   return directory;

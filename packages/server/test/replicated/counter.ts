@@ -1,9 +1,9 @@
 /** A replicated counter for tests, and options for its members. */
 import { join } from 'node:path';
-import type { TestContext } from 'node:test';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import type { ReplicationOptions } from '../../src/replicated/replicate.ts';
 import { scratchDirectory } from '../cli/synod-process.ts';
+import type { Ending } from '../member/test-cluster.ts';
 
 export type Change = { readonly add: number } | { readonly fail: true };
 
@@ -26,7 +26,7 @@ export function counter() {
 
 /** Options of the members m0, m1 and so on of one cluster, on free ports. */
 export async function optionsOf(
-  context: TestContext,
+  context: Ending,
   protocol: 'raft' | 'paxos',
   size = 3,
 ): Promise<ReplicationOptions[]> {
