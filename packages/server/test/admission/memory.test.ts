@@ -154,6 +154,25 @@ test('AD7 equal answers are built once, and none is older than its request', () 
   assert.equal(world.admission.figures.heldBytes, 10 * MIB);
 });
 
+test('AD7 a small answer serves the equal requests that wait for their turn, and no later one', () => {
+  const world = new SteppedAdmission();
+  const plan = { key: 'k', version: () => 1 };
+  const hasBuilt: boolean[] = [];
+  const askLater = (): void => {
+    const work = world.begin('a');
+    work.later(() => {
+      hasBuilt.push(world.ask(work, 0, plan).hasBegun);
+      work.end();
+    });
+  };
+  for (let count = 0; count < 3; count++) askLater();
+  world.turns(2);
+  askLater();
+  world.turns();
+  assert.deepEqual(hasBuilt, [true, false, false, true]);
+  world.assertAllReturned();
+});
+
 test('AD7 namespaces share no answer', () => {
   const world = new SteppedAdmission();
   const shared = { key: 'k', version: () => 1 };

@@ -157,6 +157,8 @@ export class Build {
   private readonly parts: Uint8Array[] = [];
   private steps: AnswerSteps<unknown> | undefined;
   private answer: LongAnswer<unknown> | undefined;
+  /** The jobs that waited when its last reader left may still share it. */
+  private lingers = false;
 
   constructor(answers: LongAnswers, plan: AnswerPlan<unknown>, first: AnswerReader) {
     this.answers = answers;
@@ -174,8 +176,13 @@ export class Build {
   leave(reader: AnswerReader): void {
     if (!this.readers.delete(reader) || this.readers.size > 0) return;
     this.stop();
-    this.answers.forget(this.plan.key, this);
     this.answers.budget.release(this.holding);
+    if (this.lingers) return;
+    // One change can wake thousands of equal queries. A small answer is sent before the next query has its turn.
+    this.lingers = this.answer !== undefined && this.answer.bytes <= SMALL_BYTES && reader.lane.hasJobs;
+    const forget = (): void => this.answers.forget(this.plan.key, this);
+    if (this.lingers) reader.queue(forget);
+    else forget();
   }
 
   beginSoon(): void {
