@@ -88,17 +88,3 @@ test('a publish and a burst of sends pay for each message that they store', asyn
     ],
   );
 });
-
-test('a publish with megabytes of copies waits until those of the last are stored, and a small one does not', async (t) => {
-  const topic = await TestTopic.created(client);
-  const queues = await Promise.all(Array.from({ length: 20 }, () => client.queue()));
-  for (const queue of queues) await topic.subscribe(queue);
-  const commits = t.mock.method(services[1]!, 'reclaim', (_stored: () => void) => {});
-  const large = [1, 2].map(() => topic.publish('x'.repeat(250_000)));
-  await until(() => commits.mock.callCount() > 0);
-  await topic.publish('small');
-  assert.equal((await queues[0]!.receive()).length, 2);
-  commits.mock.calls[0]!.arguments[0]!();
-  await Promise.all(large);
-  assert.equal((await queues[0]!.receive()).length, 1);
-});

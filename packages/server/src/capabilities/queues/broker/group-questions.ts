@@ -2,7 +2,6 @@
  * All that an action may want of one group, by name. Each runs at a member with a copy, so inputs and answers are plain data.
  * Names and fields are part of the format of QUESTION_STREAM. `queue` is the definition of a queue, and `part` only its id.
  */
-import { COMMIT_BYTES } from '@synod/coordination/limits.ts';
 import type { PartCommand } from '@synod/coordination/queues/queue-commands.ts';
 import type { Publish } from '@synod/coordination/topics/topic-commands.ts';
 import { topicsModule } from '@synod/coordination/topics/topics-module.ts';
@@ -106,8 +105,7 @@ export const GROUP_QUESTIONS = {
     { command, to }: { readonly command: Publish; readonly to: readonly QueueAddress[] },
   ) {
     await Promise.all(to.map((address) => broker.prepare(group, address)));
-    const run = () => submit(group.service, topicsModule, command);
-    return await (topicsModule.spaceOf(command) > COMMIT_BYTES ? group.runAlone(run) : run());
+    return await submit(group.service, topicsModule, command);
   },
 };
 

@@ -9,7 +9,7 @@ import type { CoordinationService, OrderedRequests } from '@synod/coordination/s
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { type DefinedQueue, gateIn } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
-import { errorOf, inTime, isFailure, leads, unavailable } from './service-calls.ts';
+import { errorOf, isFailure, leads, unavailable } from './service-calls.ts';
 
 const UNUSED_POLL_MS = 5;
 
@@ -48,8 +48,6 @@ export class QueueGroup {
   private knownLeader: { readonly term: number; readonly id: string | undefined } | undefined;
   /** The commands of a turn share an entry, as do those that come while one is on its way. */
   private requests: OrderedRequests;
-  /** Resolves when the store has the rows of all calls of `runAlone`. */
-  private stored = Promise.resolve();
   private readonly openRequests: () => OrderedRequests;
 
   constructor(number: number, service: CoordinationService, state: Queues, clock: TimerClock) {
@@ -110,24 +108,6 @@ export class QueueGroup {
         'The group of this queue remembers too many recent sends. Send more slowly, or use more groups.',
       );
     return outcome as OutcomeOf<Command>;
-  }
-
-  /** For a small command that writes very much. It waits until those before it are on the disk, or their rows would pile up in memory. */
-  async runAlone<Result>(run: () => Promise<Result>): Promise<Result> {
-    const before = this.stored;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.stored = before.then(() => promise);
-    try {
-      await inTime(before).catch(() => {
-        throw new SqsError(
-          'RequestThrottled',
-          'Earlier messages for many queues are still being stored. Publish more slowly.',
-        );
-      });
-      return await run();
-    } finally {
-      this.service.reclaim(resolve);
-    }
   }
 
   submit(command: WithoutModule<QueueCommand>): Promise<{ readonly kind: string }> {
