@@ -92,11 +92,25 @@ export function pagesOfMember(service: Pick<CoordinationService, 'page'>): PageS
 
 /** Whether a span has too many keys to read in one go. False if it cannot be read at all. */
 export function isLongSpan(service: Pick<CoordinationService, 'page'>, span: KeySpan): boolean {
+  const { count = 0, next } = glance(service, span, { countOnly: true }) ?? {};
+  return next !== undefined || count > RANGE_PIECE_RECORDS_MAX;
+}
+
+/** The size of the first value of a span. 0 if it has none, or cannot be read. */
+export function firstValueBytes(service: Pick<CoordinationService, 'page'>, span: KeySpan): number {
+  return glance(service, span, {})?.records[0]?.value.length ?? 0;
+}
+
+/** A first page with one record at most. Undefined: the span cannot be read. */
+function glance(
+  service: Pick<CoordinationService, 'page'>,
+  span: KeySpan,
+  options: Partial<PageQuery>,
+): PageResult | undefined {
   try {
-    const { count = 0, next } = new PageReader(pagesOfMember(service), 0, 1).page(span, { countOnly: true });
-    return next !== undefined || count > RANGE_PIECE_RECORDS_MAX;
+    return new PageReader(pagesOfMember(service), 0, 1).page(span, options);
   } catch (error) {
-    if (error instanceof PageFailure) return false;
+    if (error instanceof PageFailure) return undefined;
     throw error;
   }
 }

@@ -114,6 +114,11 @@ export function keys(scale: number): Scenario {
       'stalled-txns': unread((client) =>
         client.etcd(RPC.transaction, { success: [{ request_range: { key: 'large' } }] }),
       ),
+      'stalled-writes': unread((client) =>
+        client.etcd(RPC.transaction, {
+          success: [{ request_put: { key: 'small' } }, { request_range: { key: 'large' } }],
+        }),
+      ),
       'wrong-passwords': {
         loops: 200,
         step: (client, turn) => client.etcd(RPC.authenticate, { name: 'flooder', password: `wrong-${turn}` }),

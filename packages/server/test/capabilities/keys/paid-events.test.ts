@@ -1,4 +1,4 @@
-/** A write of keys counts its events in its client's window. */
+/** A write of keys counts its events and reads in its client's window. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { key } from '@synod/coordination';
@@ -19,4 +19,12 @@ test('a put, a deletion and a transaction pay for the events of their keys', asy
     mock.calls.map((call) => call.arguments[1]),
     [1, 11, 11, 22],
   );
+});
+
+test('a writing transaction pays for the values that it reads', async (t) => {
+  const { synod } = await queueMember(t);
+  await synod(`put large ${'x'.repeat(100_000)}`);
+  const { mock } = t.mock.method(Work.prototype, 'mayWrite');
+  await synod('txn', '\nput a 1\nget large\nget large\nget none\n\n\n');
+  assert.equal(Math.floor(mock.calls[0]!.arguments[0] / 1_000), 200);
 });

@@ -14,6 +14,7 @@ import type {
   TransactionResult,
 } from '@synod/coordination';
 import { revision } from '@synod/coordination';
+import { firstValueBytes } from '@synod/coordination/recipes/range-reading.ts';
 import type {
   Completion,
   PacedCompletion,
@@ -229,6 +230,15 @@ function eventCountOf(command: Command | TransactionOperation, service: EtcdCont
   return Math.max(sumOf(command.success), sumOf(command.failure));
 }
 
+/** About how many bytes a transaction reads at every member, if its comparisons hold. A range counts as its first value. */
+function readBytesOf(command: Command | TransactionOperation, service: EtcdContext['service']): number {
+  if (command.module !== 'keyspace') return 0;
+  if (command.kind === 'range')
+    return command.query.countOnly ? 0 : firstValueBytes(service, command.query.span);
+  if (command.kind !== 'transaction') return 0;
+  return command.success.reduce((bytes, operation) => bytes + readBytesOf(operation, service), 0);
+}
+
 type KeyspaceResult =
   | PutResult
   | DeleteRangeResult
@@ -251,7 +261,8 @@ class CommandAnswer implements Completion<CommandResult | ServiceFailure> {
   submit(command: Command, operations: number, caller: Caller | undefined): void {
     const { service } = this.context;
     const caused = operations + eventCountOf(command, service) / EVENTS_AN_OPERATION;
-    this.admit(this.call.message.length, caused, () => service.submit(command, this, caller));
+    const bytes = this.call.message.length + readBytesOf(command, service);
+    this.admit(bytes, caused, () => service.submit(command, this, caller));
   }
 
   admit(bytes: number, operations: number, submit: () => void): void {
