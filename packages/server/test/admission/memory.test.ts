@@ -5,7 +5,6 @@ import fc from 'fast-check';
 import {
   BUILDS_A_LANE_MAX,
   LONG_WAIT_MS,
-  OVERRUN_WAITING_MIN,
   STALL_MS_MAX,
   WAIT_MS_MAX,
 } from '../../src/base/admission/limits.ts';
@@ -192,9 +191,7 @@ test('AD3 a build ends when its last client leaves', () => {
 
 test("a client's builds go in order, and newest first once one of many has given up", () => {
   const world = new SteppedAdmission();
-  const all = Array.from({ length: BUILDS_A_LANE_MAX + 2 * OVERRUN_WAITING_MIN }, () =>
-    world.ask(world.begin('a'), 50),
-  );
+  const all = Array.from({ length: BUILDS_A_LANE_MAX + 10 }, () => world.ask(world.begin('a'), 50));
   const begunAfter = (leaving: number): boolean[] => {
     all[leaving]!.work.end();
     world.turns();

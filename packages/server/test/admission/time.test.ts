@@ -9,13 +9,10 @@ import {
   LANES_MAX,
   LONG_WAIT_MS,
   NEWEST_FIRST_MS,
-  OVERRUN_AFTER_MS,
-  OVERRUN_WAITING_MIN,
   PERIOD_MS,
   TRANSFER_BYTES_A_MS,
   TURN_MS,
 } from '../../src/base/admission/limits.ts';
-import type { Work } from '../../src/base/admission/work.ts';
 import { longRead } from '../../src/host/long-read.ts';
 import { KINDS, SteppedAdmission } from './stepped-admission.ts';
 
@@ -36,15 +33,6 @@ test('AD1 a turn has the same budget with one client and with several', () => {
   world.begin('b').run(() => {});
   world.turns(2);
   assert.equal(total(floods), 3 * TURN_MS);
-});
-
-test('a job can close its turn', () => {
-  const world = new SteppedAdmission();
-  const work = world.begin('a');
-  let jobs = 0;
-  times(3, () => work.later(() => [jobs++, work.closeTurn()]));
-  world.turns(2);
-  assert.equal(jobs, 2);
 });
 
 test('AD2 users get equal time, however many addresses and requests each has', () => {
@@ -143,28 +131,6 @@ test('AD3 the newest job of a lane goes first while its requests give up after l
   assert.deepEqual(served(LONG_WAIT_MS), [3, 2, 1]);
   world.nowMs += NEWEST_FIRST_MS;
   assert.deepEqual(served(0), [1, 2, 3]);
-});
-
-test('AD3 after requests have kept giving up, only a few of its lane wait, and work that has begun is not refused', async () => {
-  const world = new SteppedAdmission();
-  const [begun, ...impatient] = times(3, () => world.begin('a'));
-  begun!.later(() => {});
-  world.turns();
-  for (const work of impatient) work.later(() => {});
-  for (const work of impatient) {
-    world.nowMs += OVERRUN_AFTER_MS;
-    work.end();
-  }
-  const served: string[] = [];
-  const ask = (work: Work, name: string) =>
-    work.turn().then(
-      () => served.push(name),
-      ({ kind }) => served.push(kind),
-    );
-  const asked = [...times(OVERRUN_WAITING_MIN + 1, () => ask(world.begin('a'), 'new')), ask(begun!, 'begun')];
-  world.turns();
-  await Promise.all(asked);
-  assert.deepEqual(served, ['busy', ...times(OVERRUN_WAITING_MIN, () => 'new'), 'begun']);
 });
 
 test('a request may take its first turn inside a long read', async () => {

@@ -1,16 +1,7 @@
 /** Who asks for what: a queue and a tally for each kind of request of each client, in bounded memory. */
 import { sourceOf } from '@synod/network/sockets/connection-budget.ts';
 import { FairShare } from './fair-share.ts';
-import {
-  LANES_MAX,
-  NEWEST_FIRST_MS,
-  OVERRUN_AFTER_MS,
-  OVERRUN_MS,
-  OVERRUN_WAIT_MS,
-  OVERRUN_WAITING_MIN,
-  PERIOD_MS,
-  REPORT_ROWS,
-} from './limits.ts';
+import { LANES_MAX, LONG_WAIT_MS, NEWEST_FIRST_MS, PERIOD_MS, REPORT_ROWS } from './limits.ts';
 
 export interface RequestKind {
   /** Begins with the protocol, as in `etcd Range`. It comes from a table of the server, and never from a client. */
@@ -66,15 +57,7 @@ export class RequestLane extends FairShare<LaneJob> {
   before = { requests: 0, busyMs: 0 };
   /** A request that has waited for long must look its lane up again. */
   isForgotten = false;
-  /** Requests that wait for their first turn, their window or their build. */
-  waitingCount = 0;
-  /** While the lane is overrun. */
-  private waitingMax = OVERRUN_WAITING_MIN;
-  /** It stays false in the lanes of etcd, whose requests are never refused here. */
-  private hasRefused = false;
   private gaveUpMs = Number.NEGATIVE_INFINITY;
-  private givesUpSinceMs = 0;
-  private overrunMs = Number.NEGATIVE_INFINITY;
 
   constructor(client: LaneClient, kind: RequestKind, namespace: string) {
     super(client);
@@ -83,37 +66,14 @@ export class RequestLane extends FairShare<LaneJob> {
     this.windowName = `${namespace} ${kind.name.split(' ', 1)[0]}`;
   }
 
-  /** A request has ended after a long wait. */
-  gaveUp(nowMs: number): void {
-    if (nowMs - this.gaveUpMs > NEWEST_FIRST_MS) this.givesUpSinceMs = nowMs;
-    this.gaveUpMs = nowMs;
-    // A client that ends gives all its requests up at one moment. Timeouts go on.
-    if (nowMs - this.givesUpSinceMs < OVERRUN_AFTER_MS) return;
-    this.overrunMs = nowMs;
-    this.waitingMax = OVERRUN_WAITING_MIN;
+  /** A request has ended while it waited. */
+  leftWaiting(sinceMs: number, nowMs: number): void {
+    if (nowMs - sinceMs >= LONG_WAIT_MS) this.gaveUpMs = nowMs;
   }
 
-  /** Adapts the limit of the queue. A long wait lowers it by four. A short wait raises it by one, if the queue is at least half full. */
-  served(waitedMs: number): void {
-    const step = waitedMs > OVERRUN_WAIT_MS ? -4 : Number(2 * this.waitingCount >= this.waitingMax);
-    this.waitingMax = Math.max(OVERRUN_WAITING_MIN, this.waitingMax + step);
-  }
-
-  refusesNext(nowMs: number): boolean {
-    const isFull = this.waitingCount >= this.waitingMax && this.isOverrun(nowMs);
-    this.hasRefused ||= isFull;
-    return isFull;
-  }
-
-  /** Its clients send more than it can serve in the time that they wait. */
-  isOverrun(nowMs: number): boolean {
-    return nowMs - this.overrunMs < OVERRUN_MS;
-  }
-
-  /** The oldest requests would soon give up too. If they were served first, nearly all answers would come too late. A short queue needs no such help. */
+  /** The oldest requests would soon give up too. If they were served first, nearly all answers would come too late. */
   isNewestFirst(nowMs: number): boolean {
-    const isCapped = this.hasRefused && this.waitingCount <= this.waitingMax;
-    return nowMs - this.gaveUpMs < NEWEST_FIRST_MS && !isCapped;
+    return nowMs - this.gaveUpMs < NEWEST_FIRST_MS;
   }
 
   protected override passesOver({ request }: LaneJob, nowMs: number): boolean {

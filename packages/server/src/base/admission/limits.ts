@@ -14,13 +14,6 @@ export const ACCEPTING_TURNS_MAX = 80;
 export const TRANSFER_BYTES_A_MS = 256 * 1024;
 /** For this long after a request has given up waiting, the newest of its lane goes first. */
 export const NEWEST_FIRST_MS = 1_000;
-/** A lane is overrun once its requests have kept giving up for this long. */
-export const OVERRUN_AFTER_MS = 400;
-/** Its queue then has a limit for this long. Further requests are refused at once. */
-export const OVERRUN_MS = 10_000;
-/** That limit is at least so many requests, and otherwise what the lane serves in this time. */
-export const OVERRUN_WAITING_MIN = 16;
-export const OVERRUN_WAIT_MS = 250;
 /** A request that ends after a shorter wait has not given up. Its client had another reason. */
 export const LONG_WAIT_MS = 100;
 

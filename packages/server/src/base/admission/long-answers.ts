@@ -8,7 +8,7 @@ import { TextMap } from '@synod/coordination/state/text-map.ts';
 import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { ByteBudget, ByteHolding } from './byte-budget.ts';
 import type { RequestLane } from './lanes.ts';
-import { BUILDS_A_LANE_MAX, LONG_WAIT_MS, SMALL_BYTES, WAIT_MS_MAX } from './limits.ts';
+import { BUILDS_A_LANE_MAX, SMALL_BYTES, WAIT_MS_MAX } from './limits.ts';
 import { answerTooLarge, BUSY } from './work-refusal.ts';
 
 /** Each step does about a millisecond of work, and may yield the next part, or a number of bytes that it keeps for later steps. */
@@ -96,7 +96,6 @@ export class LongAnswers {
     while (seats.waiting[0]?.isOver) seats.waiting.shift();
     seats.waiting.push(build);
     this.waitingCount++;
-    build.lane.waitingCount++;
     build.waitsSinceMs = this.clock.nowMs();
     build.patience = this.clock.setTimeout(() => build.finish(BUSY), WAIT_MS_MAX);
     return false;
@@ -108,8 +107,7 @@ export class LongAnswers {
     if (seats?.running.delete(build)) this.seatNext(build.lane, seats);
     else if (build.patience !== undefined) {
       this.endWait(build);
-      const nowMs = this.clock.nowMs();
-      if (nowMs - build.waitsSinceMs >= LONG_WAIT_MS) build.lane.gaveUp(nowMs);
+      build.lane.leftWaiting(build.waitsSinceMs, this.clock.nowMs());
     }
     const { successor } = build;
     if (successor?.isOver === false && this.seat(successor)) successor.beginSoon();
@@ -126,7 +124,6 @@ export class LongAnswers {
       const next = (isNewestFirst ? waiting.pop() : waiting.shift())!;
       if (next.isOver) continue;
       this.endWait(next);
-      lane.served(this.clock.nowMs() - next.waitsSinceMs);
       running.add(next);
       next.beginSoon();
     }
@@ -137,7 +134,6 @@ export class LongAnswers {
     this.clock.clear(build.patience);
     build.patience = undefined;
     this.waitingCount--;
-    build.lane.waitingCount--;
   }
 }
 

@@ -86,11 +86,6 @@ export class Turns {
     if (this.jobBeganMs !== undefined) this.jobBeganMs -= milliseconds;
   }
 
-  /** Further jobs wait for the next turn. */
-  close(): void {
-    this.spentMs = TURN_MS;
-  }
-
   private get isSpent(): boolean {
     const runningMs = this.jobBeganMs === undefined ? 0 : this.clock.nowMs() - this.jobBeganMs;
     return this.spentMs + runningMs >= TURN_MS;

@@ -3,7 +3,7 @@
 import type { PartSink } from '@synod/network/sockets/part-sink.ts';
 import type { ByteBudget, ByteHolding, LimitedWait } from './byte-budget.ts';
 import type { Lanes, RequestKind, RequestLane, RequestOrigin } from './lanes.ts';
-import { LONG_WAIT_MS, OPERATION_WEIGHT, REQUEST_BYTES, SMALL_BYTES, TRANSFER_BYTES_A_MS } from './limits.ts';
+import { OPERATION_WEIGHT, REQUEST_BYTES, SMALL_BYTES, TRANSFER_BYTES_A_MS } from './limits.ts';
 import type { AnswerPlan, AnswerReader, Build, LongAnswer, LongAnswers } from './long-answers.ts';
 import { SPARE_TIME } from './spare-time.ts';
 import type { TurnClock, Turns } from './turns.ts';
@@ -27,8 +27,6 @@ const NOW = Promise.resolve();
 export class Work {
   /** It was answered, or its client has left. Monotonic. */
   isOver = false;
-  /** It has had a turn in its present lane. */
-  private hasBegun = false;
   private readonly parts: WorkParts;
   private requester: RequestOrigin;
   private knownLane: RequestLane | undefined = undefined;
@@ -51,7 +49,6 @@ export class Work {
     this.requester = { ...this.requester, user: user ?? '', kind };
     if (this.knownLane !== undefined && this.knownLane.requests > 0) this.knownLane.requests--;
     this.knownLane = undefined;
-    this.hasBegun = false;
   }
 
   get user(): string {
@@ -90,26 +87,18 @@ export class Work {
   /** As `turn`, for a write: see `mayWrite`. */
   async writeTurn(bytes: number, operations: number): Promise<void> {
     await this.turn();
-    let go: (() => void) | undefined;
-    if (!this.mayWrite(bytes, operations, () => go?.())) await this.refusable((end) => (go = end));
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    if (this.mayWrite(bytes, operations, resolve)) return;
+    this.once(reject);
+    await promise;
   }
 
   /** Resolves when its turn comes. What follows counts as its time, until it waits again. Rejects with a WorkRefusal. */
   turn(): Promise<void> {
-    const { lane, hasBegun } = this;
-    if (!this.isOver && lane.waitingCount === 0 && this.parts.turns.goesOnNow(lane, this)) {
-      this.hasBegun = true;
-      return NOW;
-    }
-    if (!hasBegun) return this.refusable((go) => this.later(go));
+    if (!this.isOver && this.parts.turns.goesOnNow(this.lane, this)) return NOW;
     return new Promise((resolve, reject) =>
       this.queue(() => (this.isOver ? reject(CLIENT_GONE) : resolve())),
     );
-  }
-
-  /** Inside a job: further jobs wait for the next turn. */
-  closeTurn(): void {
-    this.parts.turns.close();
   }
 
   /** Inside a job: counts the time that sockets take for these bytes. */
@@ -300,10 +289,7 @@ export class Work {
     this.isOver = true;
     // The steps of a backup are urgent, as are all commands of an operator.
     if (!this.isUrgent) SPARE_TIME.noteDemand();
-    if (this.waitsSinceMs !== undefined) {
-      const nowMs = this.parts.clock.nowMs();
-      if (nowMs - this.waitsSinceMs >= LONG_WAIT_MS) this.lane.gaveUp(nowMs);
-    }
+    if (this.waitsSinceMs !== undefined) this.lane.leftWaiting(this.waitsSinceMs, this.parts.clock.nowMs());
     if (this.stall !== undefined) this.awaitClient(undefined);
     if (this.holding !== undefined) this.parts.budget.release(this.holding);
     this.endWrite();
@@ -325,30 +311,10 @@ export class Work {
     return lane;
   }
 
-  /** For a wait before the request has had any effect. A refusal keeps the connection, which a client's timeout would close. */
-  private refusable(wait: (go: () => void) => unknown): Promise<void> {
-    const { lane } = this;
-    const { clock } = this.parts;
-    const sinceMs = clock.nowMs();
-    if (lane.refusesNext(sinceMs)) return Promise.reject(this.refuse());
-    lane.waitingCount++;
-    return new Promise((resolve, reject) => {
-      const end = this.once<undefined>((refusal) => {
-        lane.waitingCount--;
-        if (refusal !== undefined) return reject(refusal);
-        lane.served(clock.nowMs() - sinceMs);
-        resolve();
-      });
-      if (this.isOver) end(CLIENT_GONE);
-      else wait(() => end(undefined));
-    });
-  }
-
   private queue(job: () => void): void {
     this.waitsSinceMs = this.parts.clock.nowMs();
     const run = (): void => {
       this.waitsSinceMs = undefined;
-      this.hasBegun = true;
       job();
     };
     this.parts.turns.later(this.lane, run, this);

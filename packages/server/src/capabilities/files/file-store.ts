@@ -267,8 +267,6 @@ export class FileStoreServer implements RunningCapability {
         if (how === 'ask') await service.ask('layout', {});
         const work = host.admission.begin(KINDS(kind), undefined);
         await work.turn().finally(() => work.end());
-        // The thread's short questions and changes do not pass through admission, so it cannot know that they wait.
-        work.closeTurn();
         if (service !== this.state) throw new FileRefusal('unavailable');
         return await service.peek(kind, question);
       };

@@ -65,7 +65,7 @@ export class EventPace {
     return work.hold(bytes) && work.runNow(() => work.countTransfer(bytes));
   }
 
-  /** More events may have come by the end of the wait. So it asks for the memory of the largest response, and for a whole turn. */
+  /** More events may have come by the end of the wait. So it asks for the memory of the largest response. */
   private wait(bytes: number): void {
     const work = this.begin();
     this.next?.end();
@@ -73,7 +73,6 @@ export class EventPace {
     this.isWaiting = true;
     const go = (): void => {
       work.countTransfer(bytes);
-      work.closeTurn();
       this.isWaiting = false;
       this.resume();
     };
