@@ -2,14 +2,13 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { MessageShelf } from '@synod/coordination/queues/message-shelf.ts';
-import { until } from '@synod/network/test/until.ts';
 import { connect } from '@synod/sdk';
 import { Work } from '../../../src/base/admission/work.ts';
 import { QUEUES_A_STEP } from '../../../src/capabilities/queues/model/limits.ts';
 import { queueMember } from './queue-member.ts';
 import { TestTopic } from './topic-client.ts';
 
-const { client, endpoint, host, services, untilWaiting } = await queueMember({ after });
+const { client, endpoint, host, untilWaiting } = await queueMember({ after });
 const { admission } = host;
 
 test('a client without memory left is throttled, and its receive takes no message', async () => {
