@@ -42,7 +42,7 @@ export interface WindowedWrite {
   readonly go: () => void;
   state: 'waiting' | 'underWay' | 'over';
   sinceMs: number;
-  /** The window was nearly empty when the write entered it. */
+  /** The window was nearly empty after the write had entered it. */
   hadNoQueue: boolean;
   /** The next waiting write of its writer. */
   next: WindowedWrite | undefined;
@@ -62,7 +62,7 @@ class WriteWindow {
   weight = 0;
   waitingCount = 0;
   private size = WINDOW_WEIGHT_USUAL;
-  /** What a write takes without a queue before it. */
+  /** What a small write takes without a queue before it. At the smallest size, no queue of this window is to blame, so all writes count. */
   private baseMs = 0;
   /** The owners that have a write. */
   private readonly writers = new Map<string, Writer>();
@@ -128,9 +128,9 @@ class WriteWindow {
   private begin(write: WindowedWrite): void {
     write.state = 'underWay';
     write.sinceMs = this.clock.nowMs();
-    write.hadNoQueue = this.weight < WINDOW_WEIGHT_MIN;
     write.writer.weight += write.weight;
     this.weight += write.weight;
+    write.hadNoQueue = this.weight <= WINDOW_WEIGHT_MIN;
   }
 
   /** The writers take turns, one write at a time. */
@@ -168,7 +168,7 @@ class WriteWindow {
   /** The writes of one full window scale its size to the allowed delay, but at most double it. */
   private resize({ weight, sinceMs, hadNoQueue }: WindowedWrite): void {
     const tookMs = this.clock.nowMs() - sinceMs;
-    const wasAlone = hadNoQueue && this.weight - weight < WINDOW_WEIGHT_MIN;
+    const wasAlone = hadNoQueue && this.weight <= WINDOW_WEIGHT_MIN;
     this.baseMs ||= tookMs;
     if (wasAlone || this.size === WINDOW_WEIGHT_MIN) this.baseMs = (this.baseMs + tookMs) / 2;
     // A write may have to wait for the sync before its own.
