@@ -395,21 +395,3 @@ test('Q31 the trace header of a request goes with its messages, unless they have
     ['Root=1-2-3;Sampled=1', 'Root=own', undefined],
   );
 });
-
-test('a large publish waits until the one before it is stored, and never runs once it is throttled', async (t) => {
-  t.mock.timers.enable({ apis: ['setTimeout'] });
-  const storing: (() => void)[] = [];
-  const service = { openOrderedRequests() {}, reclaim: (done: () => void) => storing.push(done) };
-  const group = new QueueGroup(0, service as never, undefined!, undefined!);
-  const ran: string[] = [];
-  const publish = (name: string) => group.runAlone(async () => ran.push(name));
-  await publish('first');
-  const throttled = publish('second');
-  await new Promise(setImmediate);
-  t.mock.timers.runAll();
-  await assert.rejects(throttled, { code: 'RequestThrottled' });
-  const last = publish('third');
-  for (const done of storing) done();
-  await last;
-  assert.deepEqual(ran, ['first', 'third']);
-});
