@@ -21,6 +21,8 @@ import { WatchWorld, watch } from '../../../coordination/test/keys/watches/watch
 import { MachineUnderTest } from '../../../coordination/test/machine/machine-under-test.ts';
 import { create, set } from '../../../coordination/test/zookeeper/tree-client.ts';
 import { WINDOW_WEIGHT_MAX } from '../../../server/src/base/admission/limits.ts';
+import { Work } from '../../../server/src/base/admission/work.ts';
+import { DiskFloor } from '../../../server/src/base/disk/disk-floor.ts';
 import {
   type EventReceiver,
   tellWatchers,
@@ -30,6 +32,7 @@ import { guardedMachine } from '../../../server/src/engine/groups/guarded-machin
 import { MemoryWatch } from '../../../server/src/member/memory-watch.ts';
 import { queueMember } from '../../../server/test/capabilities/queues/queue-member.ts';
 import { TestTopic } from '../../../server/test/capabilities/queues/topic-client.ts';
+import { scratchDirectory } from '../../../server/test/cli/synod-process.ts';
 import type { CostRow } from '../row.ts';
 
 const MIB = 2 ** 20;
@@ -149,6 +152,50 @@ export const ROWS: readonly CostRow[] = [
       meter.after(() => applying.mock.restore());
       await topic.publish('x');
       meter.note('copies that a full window lets in', (n * WINDOW_WEIGHT_MAX) / weight);
+    },
+  },
+  {
+    name: 'keys: a transaction that writes a watched key and reads a value',
+    of: 'watchers, and KiB of the value',
+    n: 40,
+    async run(n, meter) {
+      const { host, synod } = await queueMember(meter);
+      const stream = host.service.openWatchStream({ events() {}, compacted() {}, progress() {} });
+      const span = { from: key('watched'), to: undefined };
+      for (let at = 0; at < 4 * n; at++)
+        stream.create({ id: undefined, span, startRevision: 0, puts: true, deletes: true, previous: false });
+      await synod(`put read ${'x'.repeat(n * 1024)}`);
+      const writes = mock.method(Work.prototype, 'mayWrite');
+      meter.after(() => writes.mock.restore());
+      await synod('txn', '\nput watched 1\nget read\n\n\n');
+      const [bytes, operations] = writes.mock.calls[0]!.arguments;
+      meter.note('events that a full window lets in', (4 * n * WINDOW_WEIGHT_MAX) / (operations * 1024));
+      meter.note('KiB that a full window lets it read', (n * WINDOW_WEIGHT_MAX) / bytes);
+    },
+  },
+  {
+    name: 'disk: a write to each group, while a member that holds one of them is full',
+    of: 'groups',
+    n: 10,
+    async run(n, meter) {
+      const floorWith = async (freeBytes: number, tell: (message: Uint8Array) => void) => {
+        const floor = new DiskFloor({
+          name: `${freeBytes}`,
+          directories: [scratchDirectory(meter)],
+          floorBytes: 100 * MIB,
+          log: { debug() {}, info() {}, warn() {}, error() {} },
+          space: () => ({ totalBytes: 500 * MIB, freeBytes }),
+          holds: (_member, group) => group === '0',
+          tell,
+        });
+        await floor.measure();
+        return floor;
+      };
+      const roomy = await floorWith(400 * MIB, () => {});
+      await floorWith(80 * MIB, (message) => roomy.hear('full', message));
+      const refusals = Array.from({ length: n }, (_, group) => roomy.admit(`${group}`, 1, true));
+      assert.ok(refusals[0] !== undefined);
+      meter.note('refused writes', refusals.filter((refusal) => refusal !== undefined).length);
     },
   },
   {
