@@ -116,7 +116,7 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
       command.kind === 'write'
         ? { kind: 'written', outcome: this.write(command), zxid: this.counters.zxid, revision: entry.current }
         : this.resultOf(this.run(command), entry);
-    this.spend(entry.meter, 0);
+    this.spend(entry.meter, command.kind === 'multi' ? command.operations.length : 0);
     return result;
   }
 
