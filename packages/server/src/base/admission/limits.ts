@@ -1,7 +1,7 @@
 /** The limits of admission, each with what happens there. docs/internals/spec/admission.md explains how they work together. */
 
 /** Clients' jobs may take this long in a turn of the event loop, plus one job. The others wait for the next turn. */
-export const TURN_MS = 10;
+export const TURN_MS = 5;
 /** A thread is quiet if it has served no client for this long. */
 export const QUIET_AFTER_MS = 20;
 /** Bulk work then takes this much of every turn. */
@@ -57,7 +57,7 @@ export const WINDOW_WEIGHT_MAX = 16 * 1024 * 1024;
 /** A window begins with this size, and returns to it when its writes are no longer late. */
 export const WINDOW_WEIGHT_USUAL = 1024 * 1024;
 /** A window shrinks while its queue delays most writes by more than this. */
-export const WRITE_DELAY_MS = 100;
+export const WRITE_DELAY_MS = 50;
 /** What a waiting request takes in memory besides its message. */
 export const REQUEST_BYTES = 2 * 1024;
 

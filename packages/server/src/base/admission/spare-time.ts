@@ -8,6 +8,9 @@ import { afterPromises, atTurnEnd } from '@synod/network/timers/turn-end.ts';
 import { BULK_SHARE, BULK_TURN_MS, QUIET_AFTER_MS, TURN_MS } from './limits.ts';
 import type { TurnClock } from './turns.ts';
 
+/** What clients get in a turn, with the jobs that waited. */
+const CREDIT_MS_MAX = 2 * TURN_MS;
+
 type SpareClock = Required<Pick<TurnClock, 'nowMs' | 'defer' | 'afterPromises'>> &
   Pick<TimerClock, 'setTimeout'>;
 
@@ -65,11 +68,11 @@ export class SpareTime {
 
   /** The debt has a limit, so that one long wait for a disk does not stop all bulk work for several times as long. */
   private spend(milliseconds: number): void {
-    this.creditMs = Math.max(-TURN_MS, this.creditMs - milliseconds);
+    this.creditMs = Math.max(-CREDIT_MS_MAX, this.creditMs - milliseconds);
   }
 
   private readonly beginTurn = (): void => {
-    this.earn(TURN_MS);
+    this.earn(CREDIT_MS_MAX);
     if (this.isQuiet()) this.creditMs = BULK_TURN_MS;
     if (this.creditMs >= 0) this.runSteps();
     else

@@ -62,7 +62,7 @@ class WriteWindow {
   weight = 0;
   waitingCount = 0;
   private size = WINDOW_WEIGHT_USUAL;
-  /** What a small write takes without a queue before it. At the smallest size, no queue of this window is to blame, so all writes count. */
+  /** What a small write takes without a queue before it. */
   private baseMs = 0;
   /** The owners that have a write. */
   private readonly writers = new Map<string, Writer>();
@@ -170,7 +170,9 @@ class WriteWindow {
     const tookMs = this.clock.nowMs() - sinceMs;
     const wasAlone = hadNoQueue && this.weight <= WINDOW_WEIGHT_MIN;
     this.baseMs ||= tookMs;
-    if (wasAlone || this.size === WINDOW_WEIGHT_MIN) this.baseMs = (this.baseMs + tookMs) / 2;
+    if (wasAlone) this.baseMs = (this.baseMs + tookMs) / 2;
+    // No smaller window could make this write faster, so its time is allowed.
+    else if (this.size === WINDOW_WEIGHT_MIN) this.baseMs = tookMs / 2;
     // A write may have to wait for the sync before its own.
     const allowedMs = 2 * this.baseMs + WRITE_DELAY_MS;
     // A window that is hardly used says nothing about how much more the members could take.
