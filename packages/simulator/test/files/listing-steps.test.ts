@@ -48,9 +48,11 @@ test('F13 a page shows that moment whatever is put, removed or moved between its
   const change = fc.oneof(
     { weight: 3, arbitrary: name.map((key) => (files: LoneState) => void files.put(key)) },
     name.map((key) => (files: LoneState) => void files.change('remove', { bucket, files: [{ key }] })),
-    fc
-      .oneof(fc.tuple(name, name), fc.tuple(folder, folder))
-      .map((ends) => (files: LoneState) => void files.change('move', { ...pair(...ends), overwrite: true })),
+    fc.oneof(fc.tuple(name, name), fc.tuple(folder, folder)).map(
+      ([from, to]) =>
+        (files: LoneState) =>
+          void files.change('move', pair(from, to)),
+    ),
     fc.constant((files: LoneState) => files.state.load()),
   );
   const changes = fc.array(change, { minLength: 12, maxLength: 12 });
