@@ -28,7 +28,7 @@ export const shipped = sourceFiles('packages/*/src/**/*.{ts,tsx}');
 export const everything = [
   ...shipped,
   ...sourceFiles(
-    'packages/*/{test,harness,bench,fuzz,interop,nemesis,drill,crash-images,explore,site}/**/*.ts',
+    'packages/*/{test,harness,bench,cost,fuzz,interop,nemesis,drill,crash-images,explore,site}/**/*.ts',
   ),
   ...sourceFiles('scripts/**/*.ts'),
 ];

@@ -5,7 +5,7 @@ import { readRecord } from './record.ts';
 import { type CostRow, type Counts, titleOf } from './row.ts';
 import { type CountedRow, judge } from './verdict.ts';
 
-/** Background work that falls into a count only adds to it. So a row that fails is counted again, and its lowest counts hold. */
+/** Background work that falls into a count only adds to it. So a row that is too high is counted again, and its lowest counts hold. */
 const RUNS_MAX = 3;
 
 const [file, ...words] = process.argv.slice(2) as [string, ...string[]];
@@ -16,11 +16,14 @@ for (const row of ROWS) {
   const title = titleOf(row);
   if (words.length > 0 && !words.some((word) => `${basename(file)} ${title}`.includes(word))) continue;
   let counted = await count(row);
-  for (let runs = 1; runs < RUNS_MAX && judge(counted, record.get(title)).length > 0; runs++)
-    counted = await count(row, counted);
+  for (let runs = 1; runs < RUNS_MAX && isTooHigh(counted); runs++) counted = await count(row, counted);
   await new Promise((resolve) => process.send!(counted, resolve));
 }
 process.exit(0);
+
+function isTooHigh(row: CountedRow): boolean {
+  return judge(row, record.get(row.title)).some(({ kind }) => kind !== 'changed');
+}
 
 async function count(row: CostRow, before?: CountedRow): Promise<CountedRow> {
   const { n, grows = [] } = row;

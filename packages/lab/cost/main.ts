@@ -56,6 +56,8 @@ process.exit(failures.length === 0 ? 0 : 1);
 
 async function countFile(file: string): Promise<void> {
   const child = fork(join(import.meta.dirname, 'count-file.ts'), [file, ...words], {
+    // Optimized code does not count its calls, and the moment of optimizing depends on the machine's load.
+    execArgv: ['--no-turbofan', '--no-maglev'],
     // Code from the cache has no counters.
     env: { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' },
     timeout: FILE_MS_MAX,

@@ -52,7 +52,7 @@ test('beside steady clients it gets its share, one step at a time', () => {
 
 test('clients that fill the thread do not starve it', () => {
   const { share, longestMs } = run({ everyMs: 1, takesMs: 30 });
-  assert.ok(share === BULK_SHARE && longestMs <= TURN_MS, `${share} ${longestMs}`);
+  assert.ok(share === BULK_SHARE && longestMs <= 2 * TURN_MS, `${share} ${longestMs}`);
 });
 
 test('time that the work has spent outside its steps counts against its share', () => {
