@@ -352,7 +352,7 @@ test('files have descriptive names and begin with a comment on their purpose', (
   const dumpingGrounds = new Set(['utils', 'helpers', 'common', 'types', 'misc', 'util', 'helper']);
   const offences: string[] = [];
   for (const file of everything) {
-    const name = basename(file.path).replace(/((\.long)?\.test)?\.tsx?$/, '');
+    const name = basename(file.path).replace(/((\.long)?\.test|\.rows)?\.tsx?$/, '');
     if (dumpingGrounds.has(name)) offences.push(`${file.path}: name it after its subject`);
     if (!/^[a-z0-9]+(-[a-z0-9]+)*$/.test(name)) offences.push(`${file.path}: kebab-case`);
     if (!/^(#!.*\n)?(\/\*\*|\/\/)/.test(file.text))
