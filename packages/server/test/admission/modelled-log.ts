@@ -85,6 +85,10 @@ export class ModelledLog {
       this.linkFreeMs = Math.max(this.linkFreeMs, world.nowMs) + 1 / (this.model.writesAMs ?? Infinity);
       this.sent.push({ atMs: this.linkFreeMs, done });
     };
-    work.run(() => work.mayWrite(0, 1, submit) && submit());
+    const retry = (): void => {
+      work.end();
+      then();
+    };
+    work.run(() => work.mayWrite(0, 1, submit, retry) && submit());
   }
 }

@@ -131,12 +131,12 @@ function watchersOfLargeValue(count: number, memoryBytes?: number) {
 test('AD14 a large event goes to a few streams at once, and to the others in later turns', async () => {
   const { world, watchers } = watchersOfLargeValue(10);
   const late = watchers.filter(({ offer }) => !offer());
-  assert.equal(late.length, 7);
+  assert.equal(late.length, 8);
   await Promise.resolve();
-  for (const [at, watcher] of late.entries()) {
+  for (let resumed = 2; resumed <= late.length; resumed += 2) {
     world.turns();
-    assert.equal(late.filter(({ isResumed }) => isResumed()).length, at + 1);
-    assert.ok(watcher.offer());
+    assert.equal(late.filter(({ isResumed }) => isResumed()).length, resumed);
+    for (const watcher of late.slice(resumed - 2, resumed)) assert.ok(watcher.offer());
   }
   assert.equal(world.admission.figures.heldBytes, 0);
 });

@@ -4,7 +4,9 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { kindsOf } from '../../src/base/admission/admission.ts';
 import {
+  LONG_WAIT_MS,
   OPERATION_WEIGHT,
+  WAIT_MS_MAX,
   WINDOW_WEIGHT_MAX,
   WINDOW_WEIGHT_USUAL,
   WRITE_DELAY_MS,
@@ -100,12 +102,52 @@ test('AD4 owners whose writes each fill the window take turns', () => {
   assert.equal(order, 'aabcab');
 });
 
+test('AD4 a write stays in the window after its client has left, until the log answers', () => {
+  const world = new SteppedAdmission();
+  const underWay: Work[] = [];
+  const first = write(world.begin('a'), WINDOW_WEIGHT_MAX, underWay);
+  const written = first.keepWrite();
+  write(world.begin('a'), 1, underWay);
+  first.end();
+  world.turns(2);
+  assert.equal(underWay.length, 1);
+  written();
+  world.turns(2);
+  assert.equal(underWay.length, 2);
+});
+
+test('AD3 the newest waiting write goes first after another has timed out', () => {
+  const world = new SteppedAdmission();
+  const underWay: Work[] = [];
+  const all = Array.from({ length: 4 }, () => write(world.begin('a'), WINDOW_WEIGHT_MAX, underWay));
+  world.nowMs += LONG_WAIT_MS;
+  all[1]!.end();
+  all[0]!.end();
+  world.turns(2);
+  assert.deepEqual(
+    underWay.map((work) => all.indexOf(work)),
+    [0, 3],
+  );
+});
+
+test('AD4 writes that have waited too long are refused together, and do not enter the log one by one', () => {
+  const world = new SteppedAdmission();
+  const stuck = write(world.begin('a'), WINDOW_WEIGHT_MAX, []);
+  const waiting = Array.from({ length: 5 }, () => world.begin('a'));
+  for (const work of waiting) work.mayWrite(1, 1, assert.fail, () => work.end());
+  world.nowMs += WAIT_MS_MAX;
+  stuck.end();
+  world.turns(3);
+  assert.ok(waiting.every(({ isOver }) => isOver));
+  world.assertAllReturned();
+});
+
 test('AD16 whatever clients write and whenever they leave, no write is stuck, and the window empties', () => {
   const step = fc.record({
     user: fc.nat(3),
     bytes: fc.nat(WINDOW_WEIGHT_MAX),
     leaves: fc.nat(60),
-    ms: fc.nat(900),
+    ms: fc.nat(1_500),
   });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {

@@ -29,6 +29,11 @@ export class FairShare<LaneJob> {
     return this.first !== undefined || (this.waiting !== undefined && this.waiting.size > 0);
   }
 
+  /** Of a leaf. */
+  get oldest(): LaneJob | undefined {
+    return this.first?.job;
+  }
+
   add(job: LaneJob): void {
     const link = { job, previous: this.last, next: undefined };
     if (this.last === undefined) this.first = link;

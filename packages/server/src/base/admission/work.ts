@@ -32,6 +32,7 @@ export class Work {
   private knownLane: RequestLane | undefined = undefined;
   private holding: ByteHolding | undefined = undefined;
   private windowed: WindowedWrite | undefined = undefined;
+  private isWriteKept = false;
   /** Set while it waits for its turn, or in its client's window. */
   private waitsSinceMs: number | undefined = undefined;
   private stall: LimitedWait | undefined = undefined;
@@ -88,7 +89,7 @@ export class Work {
   async writeTurn(bytes: number, operations: number): Promise<void> {
     await this.turn();
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    if (this.mayWrite(bytes, operations, resolve)) return;
+    if (this.mayWrite(bytes, operations, resolve, () => reject(this.refuse()))) return;
     this.once(reject);
     await promise;
   }
@@ -129,26 +130,34 @@ export class Work {
   }
 
   /**
-   * Before a write enters the log. It is under way until `endWrite`, the request's next write, or its answer. An urgent write never waits.
+   * Before a write enters the log. It is under way until the request's next write, its answer or its end. An urgent write never waits.
    * @param operations the keys, copies and events that it causes
+   * @param refuse is called instead of `submit` after too long a wait. By default, the write then passes the window
    * @returns false if it must wait. Then `submit` is called in a later turn, unless the request is over by then
    */
-  mayWrite(bytes: number, operations: number, submit: () => void): boolean {
+  mayWrite(bytes: number, operations: number, submit: () => void, refuse = submit): boolean {
     if (this.isOver || this.isUrgent || this.windowed?.state === 'waiting') return true;
     this.endWrite();
     const { lane } = this;
     const weight = bytes + Math.max(1, Math.ceil(operations)) * OPERATION_WEIGHT;
-    this.windowed = this.parts.windows.of(lane).enter(lane.client.owner, weight, () => this.later(submit));
+    this.windowed = this.parts.windows
+      .of(lane)
+      .enter(lane, weight, (hasRoom) => this.later(hasRoom ? submit : refuse));
     if (this.windowed.state === 'underWay') return true;
     this.waitsSinceMs = this.parts.clock.nowMs();
     return false;
   }
 
-  /** For a request that goes on after its write. */
-  endWrite(): void {
-    if (this.windowed === undefined || (this.windowed.state === 'waiting' && !this.isOver)) return;
-    this.windowed.window.leave(this.windowed);
-    this.windowed = undefined;
+  /**
+   * Keeps the request's write in its window, also if the client leaves, because the log still has the write.
+   * @returns the function to call when the log has answered
+   */
+  keepWrite(): () => void {
+    this.isWriteKept = true;
+    return () => {
+      this.isWriteKept = false;
+      this.endWrite();
+    };
   }
 
   /** For a protocol whose clients can send any number of requests. @returns false if there is no memory for one more that waits */
@@ -333,6 +342,13 @@ export class Work {
     };
     interrupts.add(end);
     return end;
+  }
+
+  private endWrite(): void {
+    const { windowed, isOver } = this;
+    if (windowed === undefined) return;
+    const stays = windowed.state === 'waiting' ? !isOver : isOver && this.isWriteKept;
+    if (!stays) windowed.window.leave(windowed);
   }
 
   private stopReading(): void {

@@ -7,13 +7,20 @@
  */
 
 import { assert } from '@synod/consensus';
+import { FairShare } from './fair-share.ts';
 import type { RequestLane } from './lanes.ts';
-import { WINDOW_WEIGHT_MAX, WINDOW_WEIGHT_MIN, WINDOW_WEIGHT_USUAL, WRITE_DELAY_MS } from './limits.ts';
+import {
+  WAIT_MS_MAX,
+  WINDOW_WEIGHT_MAX,
+  WINDOW_WEIGHT_MIN,
+  WINDOW_WEIGHT_USUAL,
+  WRITE_DELAY_MS,
+} from './limits.ts';
 import type { TurnClock } from './turns.ts';
 
 export class WriteWindows {
   private readonly clock: TurnClock;
-  /** One for each protocol of each namespace, so that a group without a leader stops no other group's writes. */
+  /** One for each protocol of each namespace, so that a namespace without a leader stops no other namespace's writes. */
   private readonly byName = new Map<string, WriteWindow>();
 
   constructor(clock: TurnClock) {
@@ -38,23 +45,31 @@ export class WriteWindows {
 export interface WindowedWrite {
   readonly window: WriteWindow;
   readonly writer: Writer;
+  readonly lane: RequestLane;
   readonly weight: number;
-  readonly go: () => void;
+  /** Ends its wait. False: it has waited too long, and must not enter the log. */
+  readonly go: (hasRoom: boolean) => void;
   state: 'waiting' | 'underWay' | 'over';
+  /** When it entered its state. */
   sinceMs: number;
   /** The window was nearly empty after the write had entered it. */
   hadNoQueue: boolean;
-  /** The next waiting write of its writer. */
-  next: WindowedWrite | undefined;
 }
 
-interface Writer {
+/** An owner's queue of waiting writes. Those behind the oldest may be over. */
+class Writer extends FairShare<WindowedWrite> {
   readonly owner: string;
   /** Of its writes under way. */
-  weight: number;
-  /** The ends of its list of waiting writes. Those behind the first may be over. */
-  first: WindowedWrite | undefined;
-  last: WindowedWrite | undefined;
+  weight = 0;
+
+  constructor(owner: string) {
+    super();
+    this.owner = owner;
+  }
+
+  protected override passesOver(oldest: WindowedWrite, nowMs: number): boolean {
+    return oldest.state === 'waiting' && oldest.lane.isNewestFirst(nowMs);
+  }
 }
 
 class WriteWindow {
@@ -76,37 +91,38 @@ class WriteWindow {
   }
 
   /** The result is under way, or waits for its `go`. In both cases it must `leave` in the end. */
-  enter(owner: string, weight: number, go: () => void): WindowedWrite {
+  enter(lane: RequestLane, weight: number, go: WindowedWrite['go']): WindowedWrite {
+    const { owner } = lane.client;
     let writer = this.writers.get(owner);
     if (writer === undefined) {
-      writer = { owner, weight: 0, first: undefined, last: undefined };
+      writer = new Writer(owner);
       this.writers.set(owner, writer);
     }
+    const sinceMs = this.clock.nowMs();
     const write: WindowedWrite = {
       window: this,
       writer,
+      lane,
       weight,
       go,
       state: 'waiting',
-      sinceMs: 0,
+      sinceMs,
       hadNoQueue: false,
-      next: undefined,
     };
     const isModest = writer.weight + weight <= WINDOW_WEIGHT_MIN;
-    if (writer.first === undefined && (isModest || this.hasRoomFor(writer))) this.begin(write);
+    if (!writer.hasJobs && (isModest || this.hasRoomFor(writer))) this.begin(write);
     else {
-      if (writer.last === undefined) writer.first = write;
-      else writer.last.next = write;
-      writer.last = write;
+      writer.add(write);
       this.waitingCount++;
       this.line.add(writer);
     }
     return write;
   }
 
+  /** Does nothing if the write has left already. */
   leave(write: WindowedWrite): void {
     const { writer, weight, state } = write;
-    assert(state !== 'over', 'a write leaves its window once');
+    if (state === 'over') return;
     write.state = 'over';
     if (state === 'waiting') this.waitingCount--;
     else {
@@ -127,7 +143,6 @@ class WriteWindow {
 
   private begin(write: WindowedWrite): void {
     write.state = 'underWay';
-    write.sinceMs = this.clock.nowMs();
     write.writer.weight += write.weight;
     this.weight += write.weight;
     write.hadNoQueue = this.weight <= WINDOW_WEIGHT_MIN;
@@ -136,26 +151,31 @@ class WriteWindow {
   /** The writers take turns, one write at a time. */
   private readonly letIn = (): void => {
     this.isPlanned = false;
+    const nowMs = this.clock.nowMs();
     for (const writer of this.line) {
-      if (!this.hasRoomFor(writer)) continue;
-      const write = writer.first!;
-      this.waitingCount--;
-      this.begin(write);
+      const oldest = writer.oldest!;
+      if (nowMs - oldest.sinceMs >= WAIT_MS_MAX) {
+        this.leave(oldest);
+        oldest.go(false);
+      } else if (this.hasRoomFor(writer)) this.letOneIn(writer, nowMs);
+      else continue;
       if (this.line.delete(writer)) this.line.add(writer);
-      this.tidy(writer);
-      write.go();
     }
   };
 
+  private letOneIn(writer: Writer, nowMs: number): void {
+    const write = writer.take(nowMs)!;
+    if (write.state === 'over') return;
+    this.waitingCount--;
+    write.sinceMs = nowMs;
+    this.begin(write);
+    this.tidy(writer);
+    write.go(true);
+  }
+
   private tidy(writer: Writer): void {
-    while (writer.first !== undefined && writer.first.state !== 'waiting') {
-      const passed = writer.first;
-      writer.first = passed.next;
-      // A write that stays under way must not keep all later ones in memory.
-      passed.next = undefined;
-    }
-    if (writer.first !== undefined) return;
-    writer.last = undefined;
+    while (writer.oldest?.state === 'over') writer.take(0);
+    if (writer.hasJobs) return;
     this.line.delete(writer);
     if (writer.weight > 0) return;
     this.writers.delete(writer.owner);

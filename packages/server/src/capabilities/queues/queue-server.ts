@@ -171,11 +171,13 @@ export class QueueServer implements SqsFrontParts {
         work: client.work ?? ownWork,
       };
       const carried = CARRIED_ACTIONS.get(action);
+      const written = call.work?.keepWrite();
       try {
         if (action.startsWith('Send')) await payForSends(call, input);
         if (carried !== undefined) return await runBurst(call, (one) => this.run(carried, one));
         return (await this.run(action, call, EVENT_ACTIONS.get(action))) ?? {};
       } finally {
+        written?.();
         ownWork?.end();
       }
     });

@@ -195,12 +195,14 @@ export class ConsulFront {
       const standingBytes = BLOCKING_QUERY_BYTES + 2 * (request.url?.length ?? 0);
       if (memory?.take(standingBytes) === false) throw new ConsulError(429, TOO_MANY_QUERIES);
       this.blockingCount += blocking;
+      const written = work.keepWrite();
       try {
         return await route.handler(new ConsulCall({ ...parts, caller }));
       } catch (error) {
         if (!(error instanceof CallerOutdated) || tries === CALLER_TRIES_MAX || route.streamsBody)
           throw error;
       } finally {
+        written();
         this.blockingCount -= blocking;
         memory?.give(standingBytes);
       }

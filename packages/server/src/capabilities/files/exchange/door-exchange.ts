@@ -97,7 +97,7 @@ export class DoorExchange {
         const { isFolder, files: removed } = change as { isFolder?: boolean; files?: unknown[] };
         const count = isFolder ? FOLDER_FILES_MAX : (removed?.length ?? 1);
         await this.work.writeTurn(0, count);
-        return await files.change(kind, change).finally(() => this.work.endWrite());
+        return await files.change(kind, change).finally(this.work.keepWrite());
       },
       read: (file, range) => this.blocks(file.size, files.read(file, range)),
     };

@@ -248,6 +248,7 @@ type KeyspaceResult =
 class CommandAnswer implements Completion<CommandResult | ServiceFailure> {
   /** Set if the transaction has left out long ranges. */
   completeRanges: ((result: TransactionResult) => void) | undefined = undefined;
+  private written: (() => void) | undefined = undefined;
   private readonly context: EtcdContext;
   private readonly call: UnaryCall;
   private readonly work: Work;
@@ -267,15 +268,21 @@ class CommandAnswer implements Completion<CommandResult | ServiceFailure> {
 
   admit(bytes: number, operations: number, submit: () => void): void {
     const { context, call, work } = this;
-    if (work.mayWrite(bytes, operations, submit)) submit();
-    else if (work.mayWait()) call.slowDown?.();
-    else {
+    const enterLog = (): void => {
+      this.written = work.keepWrite();
+      submit();
+    };
+    const refuse = (): void => {
       work.refuse();
       context.fail(call, 'tooManyRequests');
-    }
+    };
+    if (work.mayWrite(bytes, operations, enterLog, refuse)) enterLog();
+    else if (work.mayWait()) call.slowDown?.();
+    else refuse();
   }
 
   complete(result: CommandResult | ServiceFailure): void {
+    this.written?.();
     switch (result.kind) {
       case 'put':
       case 'deleteRange':

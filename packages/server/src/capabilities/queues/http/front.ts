@@ -86,7 +86,9 @@ export class SqsFront {
       // Checking the signature takes time too. Until then the request counts for its address.
       await work.turn();
       if (form === XML_FORM && asksForSns(request, body)) form = SNS_FORM;
-      const { action, output } = await this.answer(request, body, form, { client, work }, audited);
+      const { action, output } = await this.answer(request, body, form, { client, work }, audited).finally(
+        work.keepWrite(),
+      );
       const text = form.writeAnswer(action, output, requestId);
       if (!holdAnswer(work, response, text.length) && READ.test(action)) throw work.refuse();
       audited?.answered(form, output);
