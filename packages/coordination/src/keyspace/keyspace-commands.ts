@@ -84,6 +84,8 @@ export interface PageQuery {
   readonly skipsRecords?: boolean;
   /** The page has only a `count`. */
   readonly countOnly?: boolean;
+  /** The member only estimates the cost of a request. Its metrics count no read. */
+  readonly isGlance?: boolean;
 }
 
 /** A read of a range. It has no optional fields, so that protocols state their defaults. */

@@ -160,7 +160,7 @@ export class Keyspace implements ModuleState<KeyspaceCommand, KeyspaceResult> {
   }
 
   page(query: PageQuery): PageResult | FailureOf<KeyspaceFailure> {
-    this.store.tally.ranges++;
+    if (!query.isGlance) this.store.tally.ranges++;
     return rangePage(this.store, query, this.store.revision);
   }
 

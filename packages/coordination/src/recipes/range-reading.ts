@@ -108,7 +108,7 @@ function glance(
   options: Partial<PageQuery>,
 ): PageResult | undefined {
   try {
-    return new PageReader(pagesOfMember(service), 0, 1).page(span, options);
+    return new PageReader(pagesOfMember(service), 0, 1).page(span, { ...options, isGlance: true });
   } catch (error) {
     if (error instanceof PageFailure) return undefined;
     throw error;
