@@ -37,10 +37,11 @@ export class MeasuredReads {
     linearizable: boolean,
     completion: PacedCompletion<Result | Failure | ServiceFailure>,
     read: () => Result | Failure,
+    isMeasured = true,
   ): void {
     const answer = (failure?: ReadBarrierFailure): void => {
       if (failure === undefined && completion.postpone?.(answer) === true) return;
-      completion.complete(this.refusal(failure) ?? this.measured(read));
+      completion.complete(this.refusal(failure) ?? (isMeasured ? this.measured(read) : read()));
     };
     if (linearizable) this.parts.replica.read(answer);
     else {

@@ -269,7 +269,7 @@ export class MemberService implements CoordinationService {
     completion: PacedCompletion<PageResult | Failure | ServiceFailure>,
     caller?: Caller,
   ): void {
-    this.reads.range(linearizable, completion, () => this.pageNow(query, caller));
+    this.reads.range(linearizable, completion, () => this.pageNow(query, caller), !query.isGlance);
   }
 
   readTransaction(
