@@ -86,10 +86,10 @@ export class Work {
   }
 
   /** As `turn`, for a write: see `mayWrite`. */
-  async writeTurn(bytes: number, operations: number): Promise<void> {
+  async writeTurn(bytes: number, operations: number, groups?: readonly number[]): Promise<void> {
     await this.turn();
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    if (this.mayWrite(bytes, operations, resolve, () => reject(this.refuse()))) return;
+    if (this.mayWrite(bytes, operations, resolve, () => reject(this.refuse()), groups)) return;
     this.once(reject);
     await promise;
   }
@@ -133,15 +133,22 @@ export class Work {
    * Before a write enters the log. It is under way until the request's next write, its answer or its end. An urgent write never waits.
    * @param operations the keys, copies and events that it causes
    * @param refuse is called instead of `submit` after too long a wait. By default, the write then passes the window
+   * @param groups the groups of queues that may get the write. Undefined: it goes to the log of its namespace
    * @returns false if it must wait. Then `submit` is called in a later turn, unless the request is over by then
    */
-  mayWrite(bytes: number, operations: number, submit: () => void, refuse = submit): boolean {
+  mayWrite(
+    bytes: number,
+    operations: number,
+    submit: () => void,
+    refuse = submit,
+    groups?: readonly number[],
+  ): boolean {
     if (this.isOver || this.isUrgent || this.windowed?.state === 'waiting') return true;
     this.endWrite();
     const { lane } = this;
     const weight = bytes + Math.max(1, Math.ceil(operations)) * OPERATION_WEIGHT;
     this.windowed = this.parts.windows
-      .of(lane)
+      .of(lane, groups)
       .enter(lane, weight, (hasRoom) => this.later(hasRoom ? submit : refuse));
     if (this.windowed.state === 'underWay') return true;
     this.waitsSinceMs = this.parts.clock.nowMs();

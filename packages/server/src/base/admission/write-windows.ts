@@ -20,18 +20,19 @@ import type { TurnClock } from './turns.ts';
 
 export class WriteWindows {
   private readonly clock: TurnClock;
-  /** One for each protocol of each namespace, so that a namespace without a leader stops no other namespace's writes. */
+  /** One for each protocol, namespace and group, so that a log without a leader stops no writes to other logs. */
   private readonly byName = new Map<string, WriteWindow>();
 
   constructor(clock: TurnClock) {
     this.clock = clock;
   }
 
-  of({ windowName }: RequestLane): WriteWindow {
-    let window = this.byName.get(windowName);
+  of(lane: RequestLane, groups?: readonly number[]): WriteWindow {
+    const name = groups === undefined ? lane.windowName : `${lane.windowName} ${groups}`;
+    let window = this.byName.get(name);
     if (window === undefined) {
       window = new WriteWindow(this.clock);
-      this.byName.set(windowName, window);
+      this.byName.set(name, window);
     }
     return window;
   }

@@ -20,7 +20,8 @@ import { type OwnCall, OwnCallError, WaitingClient } from '../../host/own-calls.
 import { unreadiness } from '../../host/readiness.ts';
 import type { ActionCall, QueueMember } from './actions/action-call.ts';
 import { ACTIONS } from './actions/action-list.ts';
-import { payForSends, runBurst } from './actions/bursts.ts';
+import { runBurst } from './actions/bursts.ts';
+import { payForSends } from './actions/write-costs.ts';
 import { type BrokerHost, QueueBroker } from './broker/broker.ts';
 import type { GroupQuestion } from './broker/group-router.ts';
 import { catchUp, inTime, unavailable } from './broker/service-calls.ts';

@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { MessageShelf } from '@synod/coordination/queues/message-shelf.ts';
+import { until } from '@synod/network/test/until.ts';
 import { connect } from '@synod/sdk';
 import { Work } from '../../../src/base/admission/work.ts';
+import { QueueBroker } from '../../../src/capabilities/queues/broker/broker.ts';
 import { QUEUES_A_STEP } from '../../../src/capabilities/queues/model/limits.ts';
 import { queueMember } from './queue-member.ts';
 import { TestTopic } from './topic-client.ts';
@@ -79,11 +81,36 @@ test('a publish and a burst of sends pay for each message that they store', asyn
   await synod.topic<string>(topic.name, { format: 'text' }).publish('123');
   await Promise.all([queue.send('1234'), queue.send('12')]);
   assert.deepEqual(
-    mock.calls.map((call) => call.arguments),
+    mock.calls.map((call) => call.arguments.slice(0, 2)),
     [
       [15, 3],
       [9, 3],
       [6, 2],
     ],
   );
+});
+
+test('AD4 a group that does not answer stops no send to another group', async (t) => {
+  const [stuck, healthy] = [
+    await client.queue({}, { 'synod:group': 1 }),
+    await client.queue({}, { 'synod:group': 2 }),
+  ];
+  const synod = await connect(endpoint);
+  t.after(() => synod.close());
+  const queueOf = ({ name }: { name: string }) => synod.queue<string>(name, { format: 'text' });
+  const elected = Promise.withResolvers<void>();
+  t.after(() => elected.resolve());
+  const { run } = QueueBroker.prototype;
+  let stuckSends = 0;
+  t.mock.method(QueueBroker.prototype, 'run', function (this: QueueBroker, ...given: Parameters<typeof run>) {
+    if (given[0] !== 1) return run.apply(this, given);
+    stuckSends++;
+    return elected.promise.then(() => run.apply(this, given));
+  });
+  const large = 'x'.repeat(900_000);
+  const late = Promise.all([stuck.send(large), queueOf(stuck).send(large)]);
+  await until(() => stuckSends === 2);
+  await Promise.all([healthy.send(large), queueOf(healthy).send(large)]);
+  elected.resolve();
+  await late;
 });

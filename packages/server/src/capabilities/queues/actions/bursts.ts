@@ -25,20 +25,3 @@ export async function runBurst(burst: ActionCall, action: QueueAction): Promise<
     }),
   };
 }
-
-/** Waits until the client's window has room for a send of the library, or for a batch or burst of them. The input is not checked yet. */
-export async function payForSends({ work }: ActionCall, input: unknown): Promise<void> {
-  const { Calls, Entries } = Object(input);
-  const sends: unknown[] = [Calls ?? Entries ?? input].flat();
-  const bytesOf = ({ Input, MessageBody = Input?.MessageBody }: SentInput): number =>
-    typeof MessageBody === 'string' ? MessageBody.length : 0;
-  await work?.writeTurn(
-    sends.reduce<number>((bytes, send) => bytes + bytesOf(Object(send)), 0),
-    sends.length,
-  );
-}
-
-interface SentInput {
-  readonly Input?: SentInput | null;
-  readonly MessageBody?: unknown;
-}

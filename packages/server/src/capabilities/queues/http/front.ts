@@ -12,6 +12,7 @@ import { holdAnswer } from '../../../host/http/large-answer.ts';
 import { type BodyProblem, receiveWholeBody } from '../../../host/http/whole-body.ts';
 import { WaitingClient } from '../../../host/own-calls.ts';
 import type { ActionCall, QueueMember } from '../actions/action-call.ts';
+import { groupsOf } from '../actions/write-costs.ts';
 import { REQUEST_BYTES_MAX, TRACE_HEADER_LENGTH_MAX } from '../model/limits.ts';
 import { RequestParameters } from '../model/parameters.ts';
 import { SqsError } from '../model/sqs-error.ts';
@@ -117,7 +118,7 @@ export class SqsFront {
     const { action, input } = form.read(request, body);
     audited?.asked(user, action, input);
     work.identify(user, KINDS[form.service](action));
-    await (WRITE.test(action) ? work.writeTurn(body.length, 1) : work.turn());
+    await (WRITE.test(action) ? work.writeTurn(body.length, 1, groupsOf(member, input)) : work.turn());
     const { headers } = request;
     const invocation = headers['amz-sdk-invocation-id'] as string | undefined;
     const isSecure = request.socket instanceof TLSSocket || headers['x-forwarded-proto'] === 'https';

@@ -24,8 +24,12 @@ export function isFifoName(name: string): boolean {
   return name.endsWith('.fifo');
 }
 
+export function nameIfUrl(url: unknown): string | undefined {
+  return typeof url === 'string' && url.length <= URL_LENGTH_MAX ? URL_OR_NAME.exec(url)?.[1] : undefined;
+}
+
 export function nameInUrl(url: string): string {
-  const name = url.length > URL_LENGTH_MAX ? undefined : URL_OR_NAME.exec(url)?.[1];
+  const name = nameIfUrl(url);
   if (name === undefined && /^https?:\/\//.test(url)) throw noSuchQueue();
   if (name === undefined)
     throw new SqsError(

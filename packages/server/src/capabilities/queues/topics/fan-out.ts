@@ -51,7 +51,7 @@ export async function fanOut(
 ): Promise<readonly AcceptedMessage[]> {
   const { broker, settings } = call.member;
   const matches = await matching(call, topic, messages);
-  await payForCopies(call, messages, matches);
+  await payForCopies(call, topic, messages, matches);
   const addresses = new Map<StoredSubscription, QueueAddress>();
   for (const subscription of new Set(matches.flat())) {
     const queue = broker.named(subscription.queue);
@@ -125,6 +125,7 @@ export async function commitPublications(
 /** Waits until the client's window has room for the copies. Each is a row in memory until the group has stored it. */
 async function payForCopies(
   { work }: TopicCall,
+  { group }: DefinedTopic,
   messages: readonly TopicMessage[],
   matches: readonly (readonly StoredSubscription[])[],
 ): Promise<void> {
@@ -134,7 +135,7 @@ async function payForCopies(
     bytes += count * (body.length + bytesOfAttributes(attributes));
     copies += count;
   }
-  await work?.writeTurn(bytes, copies);
+  await work?.writeTurn(bytes, copies, [group]);
 }
 
 /** Resolves to the subscriptions that take each message. */
