@@ -14,17 +14,11 @@ import {
 import { queueMember } from '../../../server/test/capabilities/queues/queue-member.ts';
 import { stateOf } from '../../../server/test/member/module-state.ts';
 import type { CostRow, Meter } from '../row.ts';
+import { inBatches, numbers } from './served-member.ts';
 
 const READS = 30;
 /** A member looks for instances of the SDK twice a second after services have changed. That look must not be counted. */
 const QUIET_MS = 600;
-
-const numbers = (count: number): number[] => Array.from({ length: count }, (_, at) => at);
-
-async function inBatches(count: number, write: (at: number) => Promise<unknown>): Promise<void> {
-  for (let first = 0; first < count; first += 50)
-    await Promise.all(numbers(Math.min(50, count - first)).map((at) => write(first + at)));
-}
 
 /** Each read has another parameter, so that none gets the answer of the one before. */
 async function countReads(meter: Meter, consul: ConsulClient, path: string, length: number): Promise<void> {
