@@ -30,6 +30,9 @@ export const WATCH_LIMITS: WatchLimits = {
   eventsHeldMax: 2_000_000,
 };
 
+/** A compaction waits so many turns for watchers that the hub has delayed. Later entries wait too. That is about a million deliveries. */
+export const COMPACTION_WAIT_TURNS_MAX = 50;
+
 /** So many events for watchers of znodes count as one key of `APPLY_LIMITS`. Shorter turns would take more writes to sockets. */
 export const ZNODE_EVENTS_A_KEY = 64;
 
@@ -70,7 +73,7 @@ export const LEASES_A_CHECKPOINT_MAX = 1_000;
 export const LEASE_EXPIRY_RETRY_MS = 3_000;
 
 /** Expired leases in one batch, so that many expiries at once do not delay clients. */
-export const LEASE_EXPIRIES_A_TICK = 500;
+export const LEASE_EXPIRIES_A_BATCH = 500;
 
 // Tree
 
@@ -97,6 +100,9 @@ export const COMMIT_INTERVAL_MS = 1_000;
  * an alarm.
  */
 export const FULL_STORE_SHARE = 0.8;
+
+/** A memory that is full for no longer than this costs no history. Writes stop at once, but the cause may be a passing answer. */
+export const MEMORY_PEAK_TICKS = 50;
 
 /** Backups that a member streams at the same time. Past it: `tooManyRequests`. */
 export const BACKUPS_AT_ONCE_MAX = 2;

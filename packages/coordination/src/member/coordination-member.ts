@@ -312,6 +312,10 @@ export class CoordinationMember implements OutputReceivers {
     this.pump.wake();
   }
 
+  owesEventsUpTo(revision: Revision): boolean {
+    return this.hub.owesEventsUpTo(revision);
+  }
+
   compacted(revision: Revision): void {
     this.corruption.compacted(revision);
     this.pump.wake();
@@ -488,7 +492,7 @@ export class CoordinationMember implements OutputReceivers {
       nowMs: this.nowMs,
       extensionMs: leaseExtensionMs,
       checkpointIntervalMs: paces.leaseCheckpointIntervalMs,
-      expiriesATick: paces.leaseExpiriesATick,
+      expiriesABatch: paces.leaseExpiriesABatch,
       pieces,
       submit: this.submitAsMember,
     });

@@ -7,7 +7,7 @@ import {
   COMMIT_ROWS,
   DELETED_ROWS_A_TURN,
   LEASE_CHECKPOINT_INTERVAL_MS,
-  LEASE_EXPIRIES_A_TICK,
+  LEASE_EXPIRIES_A_BATCH,
   SWEEP_ROWS_A_TURN,
   WATCH_CATCH_UP_ROWS_A_TURN,
   WATCH_LIMITS,
@@ -20,7 +20,7 @@ export interface MemberPaces {
   readonly childrenMax?: number | undefined;
   readonly watchLimits: WatchLimits;
   readonly catchUpRowsATurn: number;
-  readonly leaseExpiriesATick: number;
+  readonly leaseExpiriesABatch: number;
   readonly leaseCheckpointIntervalMs: number;
   /** How often containers and TTL znodes are looked at. */
   readonly znodeReapIntervalMs: number;
@@ -37,7 +37,7 @@ export interface MemberPaces {
 export const SHIPPED_PACES: MemberPaces = {
   watchLimits: WATCH_LIMITS,
   catchUpRowsATurn: WATCH_CATCH_UP_ROWS_A_TURN,
-  leaseExpiriesATick: LEASE_EXPIRIES_A_TICK,
+  leaseExpiriesABatch: LEASE_EXPIRIES_A_BATCH,
   leaseCheckpointIntervalMs: LEASE_CHECKPOINT_INTERVAL_MS,
   znodeReapIntervalMs: ZNODE_REAP_INTERVAL_MS,
   deletedRowsATurn: DELETED_ROWS_A_TURN,

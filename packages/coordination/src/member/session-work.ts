@@ -39,7 +39,7 @@ export class SessionWork {
       tree,
       replica: parts.rounds,
       extensionMs: parts.leaseExtensionMs,
-      expiriesATick: paces.leaseExpiriesATick,
+      expiriesABatch: paces.leaseExpiriesABatch,
       reapIntervalMs: paces.znodeReapIntervalMs,
       submit: (command, done) => {
         const complete = (result: TreeResult | Failure | ServiceFailure): void =>

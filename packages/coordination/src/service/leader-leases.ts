@@ -37,7 +37,7 @@ export interface LeaderLeasesParts {
   /** How often the log gets the remaining time of a long lease. */
   readonly checkpointIntervalMs: number;
   /** The most expiries in a batch. */
-  readonly expiriesATick: number;
+  readonly expiriesABatch: number;
   /** For answers about leases with very many keys. */
   readonly pieces: PieceQueue;
   readonly submit: (command: LeaseCommand, done: (result: CommandResult | ServiceFailure) => void) => void;
@@ -50,7 +50,7 @@ export class LeaderLeases {
   private readonly parts: LeaderLeasesParts;
   private readonly clock: LeaseClock;
   private readonly expiries = new ExpiryBatches<ExpiryCommand>(
-    (untilMs) => this.clock.dueExpiries(untilMs, this.parts.expiriesATick),
+    (untilMs) => this.clock.dueExpiries(untilMs, this.parts.expiriesABatch),
     (command, done) => this.expire(command, done),
   );
   /** The epoch in which this member leads. Undefined: it does not lead. Written by `roleChanged`. */

@@ -21,7 +21,7 @@ export interface LeaderSessionsParts extends LeadershipParts {
   readonly time?: ClusterTime;
   /** Added to every session when leadership changes: an election timeout. */
   readonly extensionMs: number;
-  readonly expiriesATick: number;
+  readonly expiriesABatch: number;
   /** How often containers and TTL znodes are looked at. */
   readonly reapIntervalMs: number;
   /** `done` gets undefined if the outcome is unknown or the command was refused. */
@@ -32,7 +32,7 @@ export class LeaderSessions {
   private readonly parts: LeaderSessionsParts;
   private readonly clock = new SessionClock();
   private readonly expiries = new ExpiryBatches<ExpireSessionCommand>(
-    (untilMs) => this.clock.dueExpiries(untilMs, this.parts.expiriesATick),
+    (untilMs) => this.clock.dueExpiries(untilMs, this.parts.expiriesABatch),
     (command, done) =>
       this.parts.submit(command, (result) => {
         if (result?.kind === 'sessionEnded') this.expiredCount++;

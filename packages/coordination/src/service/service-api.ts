@@ -422,6 +422,6 @@ export interface CoordinationService {
   hashKeyspace(revision: Revision, completion: Completion<KeyspaceHashed | Failure | ServiceFailure>): void;
   hashState(completion: Completion<StateHashed | ServiceFailure>): void;
   openWatchStream(sink: WatchSink): WatchStream;
-  /** How many watchers at this member get a change of the key. */
+  /** About how many watchers at this member wait for a change of the key. */
   watcherCountOf(key: Key): number;
 }

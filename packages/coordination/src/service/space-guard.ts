@@ -6,7 +6,7 @@
 
 import { allMembers, memberId, type ReplicaApi } from '@synod/consensus';
 import type { Alarm, AlarmCommand } from '../alarms/alarm.ts';
-import { FULL_STORE_SHARE } from '../limits.ts';
+import { FULL_STORE_SHARE, MEMORY_PEAK_TICKS } from '../limits.ts';
 import type { Machine } from '../machine/machine-api.ts';
 import type { StateCommand } from '../state/state-module.ts';
 import type { HistoryShedding } from './history-shedding.ts';
@@ -46,6 +46,7 @@ export class SpaceGuard {
   private afterRaise: (() => void)[] = [];
   /** The size after the last round of shedding. 0 once the store is not full. */
   private shedToBytes = 0;
+  private memoryFullTicks = 0;
 
   constructor(parts: SpaceGuardParts) {
     this.parts = parts;
@@ -93,9 +94,10 @@ export class SpaceGuard {
     const hasAlarm = this.parts.machine.hasAlarm('noSpace');
     if (hasAlarm) this.clearOfAbsentHost();
     if (hasAlarm && this.own()?.isAutomatic) this.parts.staysFull();
-    if (this.isMemoryFull) {
+    this.memoryFullTicks = this.isMemoryFull ? this.memoryFullTicks + 1 : 0;
+    if (this.memoryFullTicks > 0) {
       // The index of history takes memory too.
-      if (hasAlarm) this.shed();
+      if (hasAlarm && this.memoryFullTicks > MEMORY_PEAK_TICKS) this.shed();
       this.raiseForMemory();
       return;
     }

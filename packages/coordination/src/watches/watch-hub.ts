@@ -37,6 +37,8 @@ export class WatchHub {
   private readonly synced = new WatcherIndex();
   /** The watchers for which the history has to be read. */
   private readonly behind = new WatcherIndex();
+  /** The watchers that are behind only because the hub had no time for them. Their streams have not paused since. */
+  private readonly delayed = new Set<HubWatcher>();
   /**
    * The streams with watchers that can catch up, in the order of their turns. Not those that are paused, and not those that
    * wait until the large revision is done.
@@ -82,9 +84,15 @@ export class WatchHub {
     return this.counts;
   }
 
-  /** How many watchers a change of this key goes to, now or later. */
+  /** About how many watchers wait for a change of this key. Slow readers do not count. */
   watcherCountOf(key: Key): number {
-    return this.synced.countOf(key) + this.behind.countOf(key);
+    return this.synced.countOf(key) + Math.min(this.behind.countOf(key), this.delayed.size);
+  }
+
+  /** Whether a watcher that reads promptly still needs the history up to this revision. */
+  owesEventsUpTo(revision: Revision): boolean {
+    for (const { nextRevision } of this.delayed) if (nextRevision <= revision) return true;
+    return false;
   }
 
   openStream(sink: WatchSink): HubStream {
@@ -155,7 +163,7 @@ export class WatchHub {
       if (watcher.previous) withPrevious ??= [addPrevious(this.history, event, revision)];
       const wanted = watcher.previous ? withPrevious! : events;
       if (isNow && watcher.stream.takes(wanted)) watcher.stream.sink.events(watcher.id, revision, wanted);
-      else this.fallBehind(watcher, revision);
+      else this.delay(watcher, revision);
     }
   }
 
@@ -168,7 +176,7 @@ export class WatchHub {
       watcher.gathered = undefined;
       if (watcher.place !== 'synced') continue;
       if (isNow && watcher.stream.takes(gathered)) watcher.stream.sink.events(watcher.id, revision, gathered);
-      else this.fallBehind(watcher, revision);
+      else this.delay(watcher, revision);
     }
   }
 
@@ -188,7 +196,7 @@ export class WatchHub {
   private putOff(revision: Revision, events: readonly KeyEvent[], deleted: readonly KeySpan[] = []): void {
     for (const span of events.length === 0 ? deleted : [spanAround(events), ...deleted])
       for (const watcher of this.synced.overlapping(span))
-        if (watcher.nextRevision <= revision) this.fallBehind(watcher, revision);
+        if (watcher.nextRevision <= revision) this.delay(watcher, revision);
   }
 
   /**
@@ -362,6 +370,11 @@ export class WatchHub {
     for (const stream of streams) stream.reportProgress();
   }
 
+  private delay(watcher: HubWatcher, revision: Revision): void {
+    this.fallBehind(watcher, revision);
+    if (!watcher.stream.isPaused) this.delayed.add(watcher);
+  }
+
   private fallBehind(watcher: HubWatcher, nextRevision: Revision): void {
     this.leavePlace(watcher);
     watcher.nextRevision = nextRevision;
@@ -389,6 +402,7 @@ export class WatchHub {
     this[place].remove(watcher);
     this.counts[place]--;
     watcher.stream.behind.delete(watcher);
+    this.delayed.delete(watcher);
     if (watcher.audience === undefined) return;
     this.large?.leave(watcher);
     if (this.large?.isEmpty) this.dissolveLarge();
@@ -411,7 +425,10 @@ export class WatchHub {
       },
       admit: (stream, id, spec) => this.admit(stream, id, spec),
       dismiss: (watcher) => this.leavePlace(watcher),
-      paused: (stream) => this.ready.delete(stream),
+      paused: (stream) => {
+        this.ready.delete(stream);
+        if (this.delayed.size > 0) for (const watcher of stream.behind) this.delayed.delete(watcher);
+      },
       resumed: (stream) => {
         if (stream.behind.size === 0) return;
         this.ready.add(stream);

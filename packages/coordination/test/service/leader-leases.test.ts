@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MalformedBytes } from '@synod/consensus';
 import { key, leaseId } from '@synod/coordination';
-import { LEASE_EXPIRIES_A_TICK } from '../../src/limits.ts';
+import { LEASE_EXPIRIES_A_BATCH } from '../../src/limits.ts';
 import { METHOD } from '../../src/service/peer-calls.ts';
 import { A, B, EXTENSION_MS, LeaseWorld } from './lease-world.ts';
 
@@ -185,19 +185,19 @@ test('V7 followers and deposed leaders end no leases', () => {
 test('V8 many expiries are spread over several ticks', () => {
   const world = new LeaseWorld();
   world.leadAnnounced(world.a, 1);
-  for (let i = 1; i <= LEASE_EXPIRIES_A_TICK + 7; i++)
+  for (let i = 1; i <= LEASE_EXPIRIES_A_BATCH + 7; i++)
     world.grant(2, leaseId(i.toString(16).padStart(16, '0')));
   world.nowMs = 2_000;
   world.tick();
-  assert.equal(world.a.submitted.length, LEASE_EXPIRIES_A_TICK);
+  assert.equal(world.a.submitted.length, LEASE_EXPIRIES_A_BATCH);
   world.tick();
-  assert.equal(world.a.submitted.length, LEASE_EXPIRIES_A_TICK + 7);
+  assert.equal(world.a.submitted.length, LEASE_EXPIRIES_A_BATCH + 7);
 });
 
 test('V8 a short lease ends before a crowd of long ones, and the crowd waits for the log and not for ticks', () => {
   const world = new LeaseWorld();
   world.leadAnnounced(world.a, 1);
-  for (let i = 1; i <= 5 * LEASE_EXPIRIES_A_TICK; i++)
+  for (let i = 1; i <= 5 * LEASE_EXPIRIES_A_BATCH; i++)
     world.grant(60, leaseId(i.toString(16).padStart(16, '0')));
   world.nowMs = 58_050;
   const short = world.grant(2);
@@ -206,7 +206,7 @@ test('V8 a short lease ends before a crowd of long ones, and the crowd waits for
   world.commitAll(world.a);
   assert.equal(world.machine.lease(short), undefined);
   while (world.a.submitted.length > 0) {
-    assert.ok(world.a.submitted.length <= LEASE_EXPIRIES_A_TICK);
+    assert.ok(world.a.submitted.length <= LEASE_EXPIRIES_A_BATCH);
     world.commitAll(world.a);
   }
   assert.equal(world.machine.leases().length, 0);

@@ -22,7 +22,7 @@ import {
   leaseId,
   MemoryBackend,
 } from '@synod/coordination';
-import { LEASE_CHECKPOINT_INTERVAL_MS, LEASE_EXPIRIES_A_TICK } from '../../src/limits.ts';
+import { LEASE_CHECKPOINT_INTERVAL_MS, LEASE_EXPIRIES_A_BATCH } from '../../src/limits.ts';
 import { LeaderCalls } from '../../src/service/leader-calls.ts';
 import { LeaderLeases } from '../../src/service/leader-leases.ts';
 import {
@@ -189,7 +189,7 @@ export class LeaseWorld {
     const submitted: Submitted[] = [];
     const reads: WorldMember['reads'] = [];
     const keeper = new LeaderLeases({
-      expiriesATick: LEASE_EXPIRIES_A_TICK,
+      expiriesABatch: LEASE_EXPIRIES_A_BATCH,
       checkpointIntervalMs: LEASE_CHECKPOINT_INTERVAL_MS,
       machine: this.machine,
       replica: { read: (done) => void reads.push(done) },

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Alarm, type AlarmCommand, type Command, key, putCommand, revision } from '@synod/coordination';
+import { MEMORY_PEAK_TICKS } from '../../src/limits.ts';
 import { SHIPPED_MODULES } from '../../src/machine/registry.ts';
 import { lastDeletionFreer } from '../../src/member/space-work.ts';
 import { HistoryShedding } from '../../src/service/history-shedding.ts';
@@ -268,6 +269,23 @@ test('a full memory raises the alarm, also without a quota, until there is room'
   isFull = false;
   tickAt(0);
   assert.deepEqual(kinds(), ['raise', 'clear']);
+});
+
+test('AD8 a peak of memory costs no history, and a memory that stays full does', () => {
+  let [isFull, rounds] = [true, 0];
+  const history = { isUnderWay: false, shed: () => ++rounds > 0 };
+  const { tickAt, applied } = subject(MAX, { history, isMemoryFull: () => isFull });
+  const roundsAfter = (ticks: number, isFullNow: boolean): number => {
+    isFull = isFullNow;
+    for (let left = ticks; left > 0; left--) tickAt(0);
+    return rounds;
+  };
+  tickAt(0);
+  applied();
+  assert.equal(roundsAfter(MEMORY_PEAK_TICKS - 1, true), 0);
+  assert.equal(roundsAfter(1, false), 0);
+  assert.equal(roundsAfter(MEMORY_PEAK_TICKS, true), 0);
+  assert.equal(roundsAfter(1, true), 1);
 });
 
 test('a full memory keeps writes out of the log, and at an observer raises no alarm', () => {

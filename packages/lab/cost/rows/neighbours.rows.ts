@@ -13,7 +13,7 @@ import {
   putCommand,
 } from '@synod/coordination';
 import { superviseChecks } from '@synod/coordination/catalogue/check-supervision.ts';
-import { LEASE_EXPIRIES_A_TICK } from '@synod/coordination/limits.ts';
+import { LEASE_EXPIRIES_A_BATCH } from '@synod/coordination/limits.ts';
 import { SessionClock } from '@synod/coordination/tree/session-clock.ts';
 import { zkSessionId } from '@synod/coordination/tree/znode.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
@@ -153,7 +153,7 @@ export const ROWS: readonly CostRow[] = [
       );
       clock.attached(session(n, 2_000), 38_001);
       let batches = 1;
-      while (!clock.dueExpiries(40_100, LEASE_EXPIRIES_A_TICK).some((one) => one.session === hex(n)))
+      while (!clock.dueExpiries(40_100, LEASE_EXPIRIES_A_BATCH).some((one) => one.session === hex(n)))
         batches++;
       meter.note('batches', batches);
     },

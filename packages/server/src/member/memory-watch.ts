@@ -78,7 +78,8 @@ export class MemoryWatch {
       sample = await this.sample(nowMs);
       this.collectedShare = sample.liveShare;
       this.judge(sample.share >= threshold, nowMs);
-      this.nextCollectionMs = nowMs + Math.min(nowMs - this.changedMs + SAMPLE_MS, COLLECTION_MS);
+      const pauseMs = this.isFull ? Math.min(nowMs - this.changedMs + SAMPLE_MS, COLLECTION_MS) : REPORTED_MS;
+      this.nextCollectionMs = nowMs + pauseMs;
     }
     this.collectedShare = Math.min(this.collectedShare, sample.liveShare);
     const fillingMs = ((FULL_SHARE - sample.share) * this.parts.limitBytes) / FILLING_BYTES_A_MS;

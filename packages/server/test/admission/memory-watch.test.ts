@@ -66,9 +66,15 @@ test('a member near its limit forces few collections, whether it is full or not'
   const { after, world } = watched();
   await after(1, { privateBytes: 750, liveBytes: 420, garbage: 20 });
   assert.equal(await after(20, { garbage: 20 }), 'warning');
-  assert.equal(world.collections, 1);
+  assert.equal(world.collections, 2);
   assert.equal(await after(120, { liveBytes: 600 }), 'failure');
-  assert.equal(world.collections, 9);
+  assert.equal(world.collections, 10);
+});
+
+test('the garbage of a load that has ended leaves no warning', async () => {
+  const { after } = watched();
+  await after(1, { privateBytes: 900, liveBytes: 500, held: 190, garbage: 200 });
+  assert.equal(await after(6, { liveBytes: 200, garbage: 300, held: 0 }), 'fine');
 });
 
 test('data that fills the memory just after a collection is noticed at once', async () => {

@@ -405,7 +405,7 @@ export class World {
     const { leases } = this.reference.leases;
     const { electionTimeoutTicks, tickMs, paces } = this.shape;
     // A new leader restarts every lease with its whole TTL, so all may expire together; each tick ends a limited number.
-    const queuedMs = Math.ceil(leases.size / paces.leaseExpiriesATick) * tickMs;
+    const queuedMs = Math.ceil(leases.size / paces.leaseExpiriesABatch) * tickMs;
     const longestMs =
       LEASE_SECONDS_MAX * 1000 + electionTimeoutTicks * tickMs + queuedMs + LEASE_EXPIRY_SLACK_MS;
     // A keep-alive that was sent before the healing may arrive only now, and it counts.

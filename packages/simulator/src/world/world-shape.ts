@@ -74,7 +74,7 @@ export function drawShape(random: SeededRandom, options: ShapeOptions): WorldSha
       watchLimits: WATCH_LIMITS,
       catchUpRowsATurn: random.pick([2, 20, 200]),
       leaseCheckpointIntervalMs: random.pick([1_000, 4_000, 300_000, 300_000]),
-      leaseExpiriesATick: random.pick([1, 100]),
+      leaseExpiriesABatch: random.pick([1, 100]),
       znodeReapIntervalMs: 2_000,
       deletedRowsATurn: 1,
       sweepRowsATurn: random.pick([5, 100]),

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { WATCH_LIMITS } from '../../../src/limits.ts';
+import { key } from '../../../src/state/values.ts';
 import { WatchWorld, watch } from './watch-world.ts';
 
 const FULL = Number.POSITIVE_INFINITY;
@@ -214,6 +215,20 @@ test('C17 a burst reaches a crowd over several turns, and a watcher of another k
   for (let i = 0; i < 50; i++) world.change(['a1', 'x'], ['a2', 'x']);
   assert.equal(crowd.clients.get(0)!.received, 60, 'a later turn has time again');
   world.settle();
+});
+
+test('C18 a writer and a compaction wait for a delayed crowd, and not for a slow reader', () => {
+  const world = new WatchWorld([FULL, FULL], { deliveriesAStepMax: 1_000 });
+  const { hub, history, streams } = world;
+  for (const stream of streams) for (let i = 0; i < 100; i++) stream.create(watch('a'));
+  const waits = () => [hub.watcherCountOf(key('a')), hub.owesEventsUpTo(history.revision)];
+  streams[0]!.stream.pause();
+  world.change(['a', 'x']);
+  assert.deepEqual(waits(), [100, false]);
+  for (let i = 0; i < 50; i++) world.change(['a', 'x']);
+  assert.deepEqual(waits(), [100, true]);
+  streams[1]!.stream.pause();
+  assert.deepEqual(waits(), [0, false]);
 });
 
 test('C17 watchers that need the same history share one reading', () => {
