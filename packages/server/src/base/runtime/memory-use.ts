@@ -12,12 +12,8 @@ export interface MemoryUse {
   readonly heapShare: number;
 }
 
-/**
- * V8 lets memory grow by half of what is alive before the next full collection. A thread that streams data and keeps little would spend
- * half of its time on those collections. So it holds a buffer of this size, which it never touches, and which takes no memory.
- */
-export const BALLAST_BYTES = 64 * 1024 * 1024;
-export const threadsWithBallast = new WeakSet<Worker>();
+/** The buffers of these threads are transfers, and never stored data. They do not count in `liveBytes`. */
+export const streamingThreads = new WeakSet<Worker>();
 
 const threads = new Set<Worker>();
 process.on('worker', (thread) => {
@@ -40,8 +36,7 @@ export async function memoryUse(): Promise<MemoryUse> {
 
 async function heapOf(thread: Worker): Promise<HeapInfo> {
   const heap = await thread.getHeapStatistics();
-  if (!threadsWithBallast.has(thread)) return heap;
-  return { ...heap, external_memory: Math.max(0, heap.external_memory - BALLAST_BYTES) };
+  return streamingThreads.has(thread) ? { ...heap, external_memory: 0 } : heap;
 }
 
 /** Holds the thread for as long as a full collection takes. */

@@ -3,7 +3,7 @@
 import { getCompileCacheDir } from 'node:module';
 import { dirname, extname } from 'node:path';
 import { MessageChannel, Worker } from 'node:worker_threads';
-import { threadsWithBallast } from '../../base/runtime/memory-use.ts';
+import { streamingThreads } from '../../base/runtime/memory-use.ts';
 import type { FileThreadCalls, MemberThreadCalls } from './core/core-calls.ts';
 import { ThreadCalls } from './core/thread-calls.ts';
 import type { DoorCalls } from './doors/door-calls.ts';
@@ -31,7 +31,7 @@ export class FileThread {
       workerData: { ...settings, corePort: core.port2, doorPort: doors.port2 } satisfies FileThreadData,
       transferList: [core.port2, doors.port2],
     });
-    threadsWithBallast.add(this.worker);
+    streamingThreads.add(this.worker);
     this.worker.on('error', (error: Error) => this.calls.end(error));
     this.worker.on('exit', () => this.calls.end(new Error('the thread has ended')));
   }

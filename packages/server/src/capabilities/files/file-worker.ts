@@ -6,7 +6,6 @@ import { type MessagePort, workerData } from 'node:worker_threads';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import { Admission } from '../../base/admission/admission.ts';
 import type { Log, LogFacts } from '../../base/log/log.ts';
-import { BALLAST_BYTES } from '../../base/runtime/memory-use.ts';
 import { ThreadStreams } from '../../engine/threads/thread-streams.ts';
 import { adminActions } from './core/admin-actions.ts';
 import { BlobStreams } from './core/blob-streams.ts';
@@ -89,5 +88,8 @@ function giveWayToConsensus(): void {
   }
 }
 
-/** Exported, so that it stays alive. */
-export const BALLAST = new ArrayBuffer(BALLAST_BYTES);
+/**
+ * V8 lets memory grow by half of what is alive before the next full collection. This thread streams data and keeps little, so it would
+ * spend half of its time on those collections. The buffer is never touched, and takes no memory. It is exported, so that it stays alive.
+ */
+export const BALLAST = new ArrayBuffer(64 * 1024 * 1024);
