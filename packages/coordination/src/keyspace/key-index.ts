@@ -164,23 +164,31 @@ export class KeyIndex {
 
   /**
    * How many keys of a span existed at a revision that is not compacted. Also examines the blocks in which keys were created or deleted
-   * since, but only once for a series of counts at one revision. Stops before such a block once it has examined `entriesMax`.
+   * since, but only once for a series of counts at one revision. Stops before such a block once it has examined `entriesMax`,
+   * and before a block that would take the count past `countMax`.
    */
-  countAt({ from, to }: KeySpan, revision: number, entriesMax: number): KeyCount {
+  countAt(
+    { from, to }: KeySpan,
+    revision: number,
+    entriesMax: number,
+    countMax = Number.POSITIVE_INFINITY,
+  ): KeyCount {
     if (to === undefined)
       return { count: Number(this.get(from)?.wasAliveAt(revision) === true), examined: 1, next: undefined };
     const found: KeyCount = { count: 0, examined: 0, next: undefined };
     const visit = (node: TreeNode, isWhole: boolean): void => {
       const known = isWhole ? node.liveAt(revision) : undefined;
       const before = found.count;
-      if (known !== undefined) found.count += known;
+      if (known !== undefined && before + known <= countMax) found.count += known;
       else if (!(node instanceof Block)) {
         for (const child of childrenIn(node, from, to))
           if (found.next === undefined) visit(child, isWhole || liesWithin(child, from, to));
       } else if (isWhole && found.examined >= entriesMax) found.next = node.from;
       else {
         const part = this.partOf(node, { from, to });
-        found.count += this.liveIn(part, revision);
+        const count = before + this.liveIn(part, revision);
+        if (count <= countMax) found.count = count;
+        else found.next = node.from > from ? node.from : from;
         found.examined += part.to - part.from;
       }
       if (!isWhole || known !== undefined || found.next !== undefined) return;

@@ -84,6 +84,8 @@ export interface PageQuery {
   readonly skipsRecords?: boolean;
   /** The page has only a `count`. */
   readonly countOnly?: boolean;
+  /** A count ends at this number, or up to a block of the index earlier. */
+  readonly countMax?: number;
   /** The member only estimates the cost of a request. Its metrics count no read. */
   readonly isGlance?: boolean;
 }

@@ -208,7 +208,7 @@ export function rangePage(
   if (failure !== undefined) return failure;
   const atRevision = query.revision > 0 ? query.revision : current;
   if (query.countOnly) {
-    const { count, next } = store.index.countAt(query.span, atRevision, query.keysMax);
+    const { count, next } = store.index.countAt(query.span, atRevision, query.keysMax, query.countMax);
     return { kind: 'page', revision: current, records: [], count, next };
   }
   const records: KeyRecord[] = [];

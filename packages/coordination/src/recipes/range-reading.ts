@@ -83,6 +83,20 @@ export class PageReader {
     }
     return found;
   }
+
+  /** Finds a short end of a span that has its last `count` keys, and counts the keys before it. Yields between pages. @throws PageFailure */
+  *end(span: KeySpan, count: number): Generator<undefined, { rest: KeySpan; skipped: number }> {
+    const surplus = (yield* this.count(span)) - count;
+    let [rest, skipped] = [span, 0];
+    while (skipped < surplus) {
+      const page = this.page(rest, { countOnly: true, countMax: surplus - skipped });
+      if (page.next === undefined || page.next === rest.from) break;
+      rest = { from: page.next, to: span.to };
+      skipped += page.count ?? 0;
+      yield;
+    }
+    return { rest, skipped };
+  }
 }
 
 /** For a reader that checks the rights itself. */
@@ -149,7 +163,7 @@ export function* rangeSteps(
   }
 }
 
-/** The limit applies only after sorting and filtering, so all records are read. */
+/** The limit applies only after sorting and filtering, so all records are read, unless the query wants the last keys. */
 function* sortedSteps(
   pages: PageReader,
   query: RangeQuery,
@@ -158,9 +172,10 @@ function* sortedSteps(
   const { span, sort } = query;
   const limit = query.limit || Number.POSITIVE_INFINITY;
   const runs = new SortedRuns<KeyRecord>(sort === undefined ? () => 0 : recordOrder(sort), limit);
-  let count = 0;
-  let fitting = 0;
-  for (const { records, next } of pages.all(span)) {
+  const wantsLast = sort?.target === 'key' && sort.order === 'descending' && !hasBounds(query);
+  const { rest, skipped } = wantsLast ? yield* pages.end(span, limit) : { rest: span, skipped: 0 };
+  let [count, fitting] = [skipped, skipped];
+  for (const { records, next } of pages.all(rest)) {
     const within = records.filter((record) => isWithinBounds(record, query));
     count += records.length;
     fitting += within.length;

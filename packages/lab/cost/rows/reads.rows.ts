@@ -91,6 +91,18 @@ const KEY_ROWS: readonly CostRow[] = [
     for (const at of numbers(n / 50)) keys.run(remove(50 * at, 50 * at + 1));
   }),
   {
+    name: 'keys: a page in descending order',
+    of: 'keys',
+    n: KEYS,
+    async run(n, meter) {
+      const keys = new Keys(n);
+      const options = { limit: PAGE, sort: { target: 'key', order: 'descending' } } as const;
+      await repeat(meter, (at) =>
+        assert.deepEqual(keys.range({ ...LISTED, to: keyAt(n - at * PAGE) }, options), [PAGE, n - at * PAGE]),
+      );
+    },
+  },
+  {
     name: 'keys: a count',
     of: 'keys',
     n: KEYS,
