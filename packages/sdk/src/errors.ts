@@ -146,7 +146,7 @@ export class ExhaustedError extends SynodError {
       'EXHAUSTED',
       what,
       options?.remedy ??
-        'If space is exhausted, compact, defragment and disarm the alarm (synod alarm list). If requests are too frequent, slow down.',
+        'If requests are too frequent, slow down. If space is exhausted, `synod health` says whether a store, a disk or a memory is full, and what to do.',
       options,
     );
   }
