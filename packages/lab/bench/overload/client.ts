@@ -27,8 +27,8 @@ import { ZooKeeperLink } from './zookeeper-link.ts';
 /** Plain data, so that it can be passed to another process. */
 export interface Visitor {
   readonly at: Partial<Doors>;
-  /** The source address. */
-  readonly from: string;
+  /** The source address. Undefined: the system chooses it. */
+  readonly from: string | undefined;
   readonly name: string;
   /** For etcd's API and Consul's. */
   readonly token?: string | undefined;

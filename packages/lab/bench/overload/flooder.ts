@@ -61,9 +61,11 @@ function inClosedLoops({ loops, connections = loops, stalls, step }: Flood): voi
 }
 
 function atRate(perSecond: number): void {
+  // Each timeout costs a connection. Binding to an address takes a millisecond once thousands of ports are in TIME_WAIT.
+  const unbound = { ...visitor, from: undefined };
   const clients = times(
     OPEN_LOOP_CONNECTIONS,
-    () => new Client(visitor, { reading: 'discards', deadlineMs: DEADLINE_MS }),
+    () => new Client(unbound, { reading: 'discards', deadlineMs: DEADLINE_MS }),
   );
   const startedMs = performance.now();
   setInterval(() => {

@@ -8,6 +8,7 @@ import { cpuSeconds } from '../../harness/server-usage.ts';
 import { type TargetName, targetNamed } from '../../harness/target.ts';
 import { builtAs } from '../keys/all-scenarios.ts';
 import { Client } from './client.ts';
+import { keepApart } from './cores.ts';
 import type { FloodOrder, FloodRates } from './flooder.ts';
 import { QuietUser } from './quiet-user.ts';
 import { cellsOf, faultsOf, type Names, OVERLOAD_FACTOR, type Row, tablesOf } from './rows.ts';
@@ -179,8 +180,9 @@ class Trial {
 
   private async measureRates(): Promise<void> {
     const rateOf = async (load: FloodOrder['load'], seconds: number): Promise<FloodRates> => {
-      const { rates } = await this.flood(load, LEAD_IN_SECONDS, seconds);
-      return rates.finally(() => this.rest());
+      const { rates, pid } = await this.flood(load, LEAD_IN_SECONDS, seconds);
+      const rejoin = keepApart(pid, this.processIds);
+      return rates.finally(rejoin).finally(() => this.rest());
     };
     let best = 0;
     for (const loops of LOOP_COUNTS)
@@ -247,7 +249,7 @@ class Trial {
       seconds,
     } satisfies FloodOrder);
     await next();
-    return { rates: next() as Promise<FloodRates> };
+    return { pid: child.pid!, rates: next() as Promise<FloodRates> };
   }
 
   private async rest(): Promise<void> {
