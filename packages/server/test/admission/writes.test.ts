@@ -7,6 +7,7 @@ import {
   LONG_WAIT_MS,
   OPERATION_WEIGHT,
   WAIT_MS_MAX,
+  WINDOW_IDLE_MS,
   WINDOW_WEIGHT_MAX,
   WINDOW_WEIGHT_USUAL,
   WRITE_DELAY_MS,
@@ -60,6 +61,25 @@ test('AD4 a long calm does not let a later burst fill a thin link', () => {
   log.busy(20_000);
   log.run(5_000);
   assert.ok(quiet.slowestMs <= WINDOW_WEIGHT_USUAL / OPERATION_WEIGHT, `${quiet.slowestMs} ms`);
+});
+
+test('AD4 a window keeps its size between bursts, and not through a pause', () => {
+  const world = new SteppedAdmission();
+  const burstAfter = (pauseMs: number): number => {
+    world.nowMs += pauseMs;
+    const underWay: Work[] = [];
+    for (let left = 4_000; left > 0; left--) write(world.begin('a'), 0, underWay);
+    const atOnce = underWay.length;
+    while (underWay.length > 0) {
+      world.nowMs += 10;
+      for (const work of underWay.splice(0)) work.end();
+      world.turns(3);
+    }
+    return atOnce;
+  };
+  const first = burstAfter(0);
+  assert.ok(burstAfter(WINDOW_IDLE_MS / 2) > 2 * first);
+  assert.equal(burstAfter(WINDOW_IDLE_MS), first);
 });
 
 test('AD4 an owner gets half of a window, and a newcomer finds room', () => {

@@ -56,6 +56,8 @@ export const WINDOW_WEIGHT_MIN = 16 * 1024;
 export const WINDOW_WEIGHT_MAX = 16 * 1024 * 1024;
 /** A window begins with this size, and returns to it when its writes are no longer late. */
 export const WINDOW_WEIGHT_USUAL = 1024 * 1024;
+/** A larger window also returns to that size after this time without heavy use. */
+export const WINDOW_IDLE_MS = 1_000;
 /** A window shrinks while its queue delays most writes by more than this. */
 export const WRITE_DELAY_MS = 50;
 /** What a waiting request takes in memory besides its message. */

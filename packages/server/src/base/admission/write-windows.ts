@@ -11,6 +11,7 @@ import { FairShare } from './fair-share.ts';
 import type { RequestLane } from './lanes.ts';
 import {
   WAIT_MS_MAX,
+  WINDOW_IDLE_MS,
   WINDOW_WEIGHT_MAX,
   WINDOW_WEIGHT_MIN,
   WINDOW_WEIGHT_USUAL,
@@ -80,6 +81,8 @@ class WriteWindow {
   private size = WINDOW_WEIGHT_USUAL;
   /** What a small write takes without a queue before it. */
   private baseMs = 0;
+  /** When a write last ended among so many that the usual size would have held one back. */
+  private busyMs = 0;
   /** The owners that have a write. */
   private readonly writers = new Map<string, Writer>();
   /** The writers whose writes wait. The first goes next. */
@@ -100,6 +103,9 @@ class WriteWindow {
       this.writers.set(owner, writer);
     }
     const sinceMs = this.clock.nowMs();
+    // The next burst may be of another kind, so the size that the last one earned says nothing.
+    if (this.weight <= WINDOW_WEIGHT_MIN && sinceMs - this.busyMs >= WINDOW_IDLE_MS)
+      this.size = Math.min(this.size, WINDOW_WEIGHT_USUAL);
     const write: WindowedWrite = {
       window: this,
       writer,
@@ -189,6 +195,7 @@ class WriteWindow {
   /** The writes of one full window scale its size to the allowed delay, but at most double it. */
   private resize({ weight, sinceMs, hadNoQueue }: WindowedWrite): void {
     const tookMs = this.clock.nowMs() - sinceMs;
+    if (2 * this.weight >= WINDOW_WEIGHT_USUAL) this.busyMs = sinceMs + tookMs;
     const wasAlone = hadNoQueue && this.weight <= WINDOW_WEIGHT_MIN;
     this.baseMs ||= tookMs;
     if (wasAlone) this.baseMs = (this.baseMs + tookMs) / 2;
