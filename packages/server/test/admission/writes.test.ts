@@ -82,6 +82,27 @@ test('AD4 a window keeps its size between bursts, and not through a pause', () =
   assert.equal(burstAfter(WINDOW_IDLE_MS), first);
 });
 
+test("AD4 the wait of a quiet client behind a large write does not count as the log's own time", () => {
+  const world = new SteppedAdmission();
+  const alone = write(world.begin('quiet'), 0, []);
+  world.nowMs += 5;
+  alone.end();
+  const large: Work[] = [];
+  for (let left = 40; left > 0; left--) write(world.begin('busy'), WINDOW_WEIGHT_USUAL, large);
+  const quiets: Work[] = [];
+  let most = 0;
+  // The log takes 100 ms for a large write. A quiet write of ZooKeeper also waits for its session's last entry.
+  for (let left = 30; left > 0; left--) {
+    quiets.push(write(world.begin('quiet'), 0, []));
+    world.nowMs += 100;
+    large.shift()!.end();
+    world.turns(2);
+    most = Math.max(most, large.length);
+    if (quiets.length > 2) quiets.shift()!.end();
+  }
+  assert.ok(most <= 2, `${most} large writes were under way`);
+});
+
 test('AD4 an owner gets half of a window, and a newcomer finds room', () => {
   const world = new SteppedAdmission();
   const [first, second]: [Work[], Work[]] = [[], []];

@@ -193,14 +193,14 @@ class WriteWindow {
   }
 
   /** The writes of one full window scale its size to the allowed delay, but at most double it. */
-  private resize({ weight, sinceMs, hadNoQueue }: WindowedWrite): void {
+  private resize({ writer, weight, sinceMs, hadNoQueue }: WindowedWrite): void {
     const tookMs = this.clock.nowMs() - sinceMs;
     if (2 * this.weight >= WINDOW_WEIGHT_USUAL) this.busyMs = sinceMs + tookMs;
     const wasAlone = hadNoQueue && this.weight <= WINDOW_WEIGHT_MIN;
     this.baseMs ||= tookMs;
     if (wasAlone) this.baseMs = (this.baseMs + tookMs) / 2;
-    // No smaller window could make this write faster, so its time is allowed.
-    else if (this.size === WINDOW_WEIGHT_MIN) this.baseMs = tookMs / 2;
+    // The window holds this writer back, and no smaller window could make its write faster. So that time is allowed.
+    else if (this.size === WINDOW_WEIGHT_MIN && writer.hasJobs) this.baseMs = tookMs / 2;
     // A write may have to wait for the sync before its own.
     const allowedMs = 2 * this.baseMs + WRITE_DELAY_MS;
     // A window that is hardly used says nothing about how much more the members could take.
