@@ -80,6 +80,7 @@ export interface ClusterOptions {
   readonly keepsPorts?: boolean;
   readonly autoRepair?: boolean;
   readonly workers?: number;
+  readonly memory?: Pick<MemberConfig, 'memoryBytesMax' | 'capabilityThreads'>;
   readonly paces?: MemberConfig['paces'] & {};
   readonly strictReconfiguration?: boolean;
   readonly connectionsMax?: number;
@@ -445,6 +446,7 @@ function configOf(
     backups: options.backups ?? {},
     ...(options.paces && { paces: options.paces }),
     ...(options.workers && { workers: options.workers }),
+    ...options.memory,
     accessKeyPassphrases: ['a passphrase that only the tests use'],
     ...tls,
     // As in `synod dev`. Names are not used again, unlike places in the list.

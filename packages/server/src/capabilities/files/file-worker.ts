@@ -64,7 +64,7 @@ const logAt = (level: keyof Log) => (message: string, facts?: LogFacts) =>
   void calls.remote.log(level, message, facts);
 const log: Log = { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') };
 const streams = new ThreadStreams(peerTls, calls.remote.routeTo);
-const keeper = new ThreadKeeper(calls, new BlobStreams(streams), log);
+const keeper = new ThreadKeeper(calls, new BlobStreams(streams), log, config.memoryBytes);
 const actions = adminActions(keeper, calls.remote);
 const member = new ThreadCalls<DoorCalls>(doorPort, {}).remote;
 const doors = openDoors(

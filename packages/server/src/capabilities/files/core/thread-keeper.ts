@@ -24,6 +24,8 @@ const OPENING_WAIT_MS = 7_000;
 const OPENING_POLL_MS = 20;
 /** A failing disk may have millions of bad files. After this many, each thousandth is logged. */
 const DAMAGES_LOGGED = 100;
+/** The share of the thread's memory for the buffers of uploads. Their copies and garbage take several times as much. */
+const BUFFERED_SHARE = 1 / 16;
 const GAVE_WAY = {
   store:
     "old trash gave way, because the store of names and small files is nearly full: shorten the bucket's --trash, or raise --quota-backend-bytes",
@@ -47,14 +49,16 @@ export class ThreadKeeper {
   private readonly calls: ThreadCalls<MemberThreadCalls>;
   private readonly streams: BlobStreams;
   private readonly log: Log;
+  private readonly bufferedBytesMax: number;
   private readonly totals: Partial<Record<KeeperEvent['kind'], number>> = {};
   private keeper: BlobKeeper | undefined;
   private firstDisks: Promise<void> | undefined;
 
-  constructor(calls: ThreadCalls<MemberThreadCalls>, streams: BlobStreams, log: Log) {
+  constructor(calls: ThreadCalls<MemberThreadCalls>, streams: BlobStreams, log: Log, memoryBytes: number) {
     this.streams = streams;
     this.calls = calls;
     this.log = log;
+    this.bufferedBytesMax = Math.min(BUFFERED_SHARE * memoryBytes, BLOB_TUNING.bufferedBytesMax);
   }
 
   async keep(owner: DiskOwner, disk: Omit<BlobDiskOptions, 'failed'>): Promise<void> {
@@ -87,7 +91,7 @@ export class ThreadKeeper {
     const { remote } = this.calls;
     return {
       ...owner,
-      tuning: BLOB_TUNING,
+      tuning: { ...BLOB_TUNING, bufferedBytesMax: this.bufferedBytesMax },
       state: remote as FileStatePort,
       disk: new NodeBlobDisk({
         ...disk,
