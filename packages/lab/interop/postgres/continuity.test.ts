@@ -21,7 +21,7 @@ import {
   synodPostgres,
   valueAt,
 } from './cluster.ts';
-import { behindGate, killBackend, senderOf, whilePaused } from './faults.ts';
+import { behindGate, killBackend, senderOf, startComputing, whilePaused } from './faults.ts';
 
 let cluster: PostgresCluster;
 
@@ -263,6 +263,17 @@ describe('PostgreSQL across changes of the primary', { skip, timeout: SUITE_TIME
       'answered',
     );
     assert.deepEqual(await counts(), before);
+  });
+
+  test('PG9 a primary whose postmaster is killed recovers in place, although a statement computes', async () => {
+    const primary = await cluster.settled();
+    const { postmasterId } = primary;
+    const takeovers = await primary.metric('takeovers_total');
+    await startComputing(primary);
+    process.kill(postmasterId, 'SIGKILL');
+    await eventually('it starts again', () => primary.postmasterId !== postmasterId);
+    assert.equal(await cluster.settled(), primary);
+    assert.equal(await primary.metric('takeovers_total'), takeovers);
   });
 
   test('PG5 a primary that recovers less WAL than the log has does not go on', {

@@ -81,6 +81,11 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     await primary.kill();
     await eventually('the load runs again', () => !isPaused());
   },
+  'the leader and its postmaster are killed while a statement computes': async (_, primary) => {
+    await startComputing(primary);
+    for (const id of [primary.processId, primary.postmasterId]) process.kill(id, 'SIGKILL');
+    await primary.kill();
+  },
   'all members are killed at once': (cluster) => cluster.base.killAll(),
 };
 
@@ -103,6 +108,15 @@ export async function pausedFlood(session: SqlConnection) {
     .finally(() => session.close());
   await eventually('the load is paused', isPaused);
   return { isPaused, errorCode };
+}
+
+/** Keeps a backend busy for a minute. It waits for nothing, so it does not notice the end of its postmaster. */
+export async function startComputing({ url }: PostgresMember): Promise<void> {
+  const loop = "do $$ begin while clock_timestamp() < now() + '1 min' loop end loop; end $$";
+  void valueAt(url, loop).catch(() => {});
+  await eventually('the statement runs', async () =>
+    Number(await valueAt(url, "select count(*) from pg_stat_activity where query like 'do %'")),
+  );
 }
 
 /** As the system does when memory runs out. Resolves when PostgreSQL has started again. */

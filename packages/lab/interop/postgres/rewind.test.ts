@@ -50,7 +50,7 @@ describe('a former primary', options, () => {
       await cluster.start();
     });
     await bank.verify();
-    assert.equal(builtAt(old), before, old.logTail());
+    assert.equal(builtAt(old), before, old.log().match(/cannot use the files.*/)?.[0]);
   }
 
   for (const [name, fault] of Object.entries(FAULTS).filter(([name]) => /^(the leader|all)/.test(name)))

@@ -59,7 +59,7 @@ export async function equip(
     : await inTime(findPrograms(settings, database), 2 * STALL_MS, 'reading the programs of --postgres-bin');
   try {
     directory.open(programs);
-    await directory.endOrphan();
+    await directory.endOrphans();
     directory.configure(settings.parameters);
   } catch (error) {
     if (!('code' in (error as Error))) throw error;

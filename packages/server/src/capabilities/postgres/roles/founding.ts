@@ -41,7 +41,7 @@ export async function found(parts: RoleParts, reign: Reign): Promise<void> {
   };
   stopped.addEventListener('abort', abandon);
   try {
-    await directory.endOrphan();
+    await directory.endOrphans();
     if (!isRestored) await initialize(directory);
     server = new ServerProcess(directory, { parameters: settings.parameters, printed: printTo(log) });
     await server.untilStarted(() => reign.check());

@@ -290,7 +290,7 @@ export class Supervisor {
 
   private async prepareFiles({ systemId }: DatabaseFacts): Promise<void> {
     const { directory, archive, log, stopped } = this.parts;
-    await directory.endOrphan();
+    await directory.endOrphans();
     if (existsSync(join(directory.path, UPGRADE_DIRECTORY)))
       await (await import('../server/workbench-files.ts')).removeWorkbenches(directory);
     if (directory.isTrusted(systemId) && (await directory.hasWholeSegments())) return;

@@ -1,11 +1,23 @@
 /** What Linux tells about a server's processes and files. Other systems tell nothing. */
 import { execFile } from 'node:child_process';
 import { existsSync, globSync, readFileSync, realpathSync, statSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { readdir, readFile, readlink } from 'node:fs/promises';
 import { basename } from 'node:path';
 import type { SystemAccount } from './programs.ts';
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
+
+const read = (path: string): Promise<string> => readFile(`/proc/${path}`, 'utf8').catch(() => '');
+
+/** The processes of PostgreSQL that work in a data directory. An operator's shell may be there too, so the name must match. */
+export async function serverProcessesIn(data: string): Promise<number[]> {
+  const found: number[] = [];
+  for (const id of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
+    const directory = await readlink(`/proc/${id}/cwd`).catch(() => '');
+    if (directory === data && (await read(`${id}/comm`)).includes('postgres')) found.push(Number(id));
+  }
+  return found;
+}
 
 /** Changes whenever a child of the process reads or writes, if its title matches. */
 export async function workOfChildren(
@@ -13,7 +25,6 @@ export async function workOfChildren(
   title: RegExp,
   account: SystemAccount | undefined,
 ): Promise<string> {
-  const read = (path: string): Promise<string> => readFile(`/proc/${path}`, 'utf8').catch(() => '');
   const paths: string[] = [];
   for (const id of (await read(`${parentId}/task/${parentId}/children`)).match(/\d+/g) ?? [])
     if (title.test(await read(`${id}/cmdline`))) paths.push(`/proc/${id}/io`);

@@ -20,7 +20,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { readdir, readFile, readlink, realpath, rm, stat } from 'node:fs/promises';
+import { readdir, readFile, realpath, rm, stat } from 'node:fs/promises';
 import { connect, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -31,7 +31,7 @@ import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { DEFAULT_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
 import { inTime } from '../waiting/changes.ts';
 import { type DatabaseNeeds, misfitOf } from './builds.ts';
-import { pageCacheOf } from './linux-facts.ts';
+import { pageCacheOf, serverProcessesIn } from './linux-facts.ts';
 import { findPrograms, type PostgresPrograms, type ProgramChoice } from './programs.ts';
 import { spawnWatched } from './watchdog.ts';
 
@@ -233,24 +233,27 @@ export class ServerDirectory {
   }
 
   /**
-   * Ends a server that an earlier member has left here, and removes its locks. Its process id may have gone to another
-   * process since, so the working directory must match. Other systems than Linux rely on PostgreSQL's own check.
+   * Ends the processes that an earlier server has left here, and removes its locks. A backend that computes does not notice
+   * that its postmaster was killed, and its shared memory forbids the next start. Other systems than Linux rely on
+   * PostgreSQL's own check.
    */
-  async endOrphan(): Promise<void> {
-    if (!HAS_DESCRIPTOR_PATHS) return;
+  async endOrphans(): Promise<void> {
     const lock = join(this.data, 'postmaster.pid');
-    const id = Number.parseInt(await readFile(lock, 'utf8').catch(() => ''), 10);
+    // A postmaster removes the lock only when its other processes have ended.
+    if (!HAS_DESCRIPTOR_PATHS || !existsSync(lock)) return;
     const data = join(await realpath(this.path), 'data');
-    const deadline = performance.now() + STALL_MS;
-    while ((await readlink(`/proc/${id}/cwd`).catch(() => '')) === data) {
-      if (performance.now() > deadline) throw new Error(`process ${id} still uses ${data}. End it`);
-      try {
-        process.kill(id, 'SIGQUIT');
-        process.kill(id, 'SIGCONT');
-      } catch {
-        // It has just ended.
+    for (const deadline = performance.now() + STALL_MS; ; await delay(POLL_MS)) {
+      const ids = await serverProcessesIn(data);
+      if (ids.length === 0) break;
+      if (performance.now() > deadline) throw new Error(`process ${ids[0]} still uses ${data}. End it`);
+      for (const id of ids) {
+        try {
+          process.kill(id, 'SIGQUIT');
+          process.kill(id, 'SIGCONT');
+        } catch {
+          // It has just ended.
+        }
       }
-      await delay(POLL_MS);
     }
     await rm(lock, { force: true });
     await rm(join(this.path, 'run', `${SOCKET}.lock`), { force: true });

@@ -240,6 +240,7 @@ export class ServerProcess {
     const stopping = this.stop();
     for (const connection of this.connections) connection.destroy();
     await stopping;
+    await this.directory.endOrphans();
     await inTime(this.closed, QUESTION_MS, "the end of PostgreSQL's processes");
     if (this.lastComplaint.startsWith(': PANIC')) this.checkRunning();
   }

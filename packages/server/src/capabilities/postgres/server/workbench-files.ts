@@ -34,7 +34,7 @@ export function inWorkbench<Result>(
 async function remove(path: string, programs: PostgresPrograms): Promise<void> {
   for (const place of [path, join(path, OLD_DIRECTORY)]) {
     const directory = new ServerDirectory(place, programs);
-    await directory.endOrphan().finally(() => directory.close());
+    await directory.endOrphans().finally(() => directory.close());
   }
   await rm(path, { recursive: true, force: true, maxRetries: 5 });
 }
