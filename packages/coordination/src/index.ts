@@ -83,6 +83,7 @@ export * from './state/state-changes.ts';
 export * from './state/state-module.ts';
 export * from './state/values.ts';
 export * from './versions/versions-module.ts';
+export { StoredEvents } from './watches/stored-events.ts';
 export * from './watches/watch.ts';
 export * from './watches/watch-hub.ts';
 export * from './watches/watch-stream.ts';

@@ -16,8 +16,8 @@ export interface WatchLimits {
   readonly changesAtOnceMax: number;
   /** Watchers served by one reading of a large revision. The rest wait for the next reading. */
   readonly watchersAReadingMax: number;
-  /** Events held by one reading of a large revision. Past it, the watchers that joined last wait for the next reading. */
-  readonly eventsHeldMax: number;
+  /** The memory for the events of a large revision. Past it, each watcher reads its events from the history again. */
+  readonly bytesHeldMax: number;
 }
 
 export const WATCH_LIMITS: WatchLimits = {
@@ -27,7 +27,7 @@ export const WATCH_LIMITS: WatchLimits = {
   // The default limit of operations in a transaction. Only a deleted range or the end of a lease makes larger revisions.
   changesAtOnceMax: 128,
   watchersAReadingMax: 5_000,
-  eventsHeldMax: 2_000_000,
+  bytesHeldMax: 32 * 1024 * 1024,
 };
 
 /** A compaction waits so many turns for watchers that the hub has delayed. Later entries wait too. That is about a million deliveries. */

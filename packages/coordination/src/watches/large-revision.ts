@@ -8,9 +8,14 @@ import type { WatchHistory } from '../keyspace/history.ts';
 import { TURN_IS_OVER, type WatchLimits } from '../limits.ts';
 import { type KeyEvent, type KeySpan, key, type Revision } from '../state/values.ts';
 import { addPrevious } from './gathering.ts';
-import type { WatchEvent } from './watch.ts';
+import { isCompactedSince, StoredEvents } from './stored-events.ts';
+import type { WatchEvent, WatchEvents } from './watch.ts';
 import { Audience, type HubWatcher } from './watcher.ts';
 import { WatcherIndex } from './watcher-index.ts';
+
+/** What the objects of a record take in memory, besides its key and value. */
+const RECORD_BYTES = 200;
+const POINTER_BYTES = 8;
 
 export class LargeRevision {
   readonly revision: Revision;
@@ -23,11 +28,13 @@ export class LargeRevision {
   private readonly index = new WatcherIndex<Audience>();
   /** The number of watchers, over all audiences. */
   private waiting = 0;
-  /** The number of gathered events, over all audiences. */
-  private held = 0;
+  /** The size of all events that were gathered. */
+  private bytes = 0;
   /** The changes read last. Those from `position` on are not gathered yet. */
   private part: readonly KeyEvent[] = [];
   private position = 0;
+  /** The sub-revision of the change at `position`. */
+  private sub = 0;
   /** Where the next part begins. Undefined: everything was read. */
   private nextSub: number | undefined = 0;
   /** Other watchers wait until this reading ends. Monotonic. Written by the hub. */
@@ -63,8 +70,7 @@ export class LargeRevision {
 
   /** Whether the revision was compacted meanwhile, so that some of its changes may be gone. */
   get isOvertaken(): boolean {
-    const { compactRevision } = this.history;
-    return compactRevision !== this.compactRevision && compactRevision >= this.revision;
+    return isCompactedSince(this.history, this.compactRevision, this.revision);
   }
 
   /** The watchers that wait for the revision. They may leave during the iteration. */
@@ -96,7 +102,11 @@ export class LargeRevision {
     if (audience.members.size > 0) return;
     this.audiences.delete(audience);
     this.index.remove(audience);
-    this.held -= audience.events.length;
+  }
+
+  /** Only when the revision is whole. */
+  eventsOf({ events, runs, previous }: Audience): WatchEvents {
+    return events ?? new StoredEvents(this.history, this.revision, runs, previous);
   }
 
   /**
@@ -117,18 +127,22 @@ export class LargeRevision {
       const event = part[this.position++]!;
       this.index.collect(event.record.key, audiences);
       let withPrevious: WatchEvent | undefined;
+      let isHeld = false;
       for (const audience of audiences) {
         deliveries++;
         if (!audience.wants(event)) continue;
+        audience.addChange(this.sub);
+        if (audience.events === undefined) continue;
         if (audience.previous) withPrevious ??= addPrevious(this.history, event, this.revision);
-        audience.events.push(audience.previous ? withPrevious! : event);
-        this.held++;
+        this.hold(audience, audience.previous ? withPrevious! : event);
+        isHeld = true;
       }
+      if (isHeld) this.bytes += bytesOf(withPrevious ?? event);
       if (withPrevious !== undefined) lookups++;
       bytes += withPrevious?.previous?.value.length ?? 0;
       audiences.length = 0;
+      this.sub++;
     }
-    this.turnAway();
     const isEnough = deliveries >= deliveriesAStepMax || Math.max(bytes, bytesRead) >= bytesAStepMax;
     return isEnough ? TURN_IS_OVER : Math.max(this.position - position + lookups, 1);
   }
@@ -146,15 +160,23 @@ export class LargeRevision {
     return bytes;
   }
 
-  /** Removes the audiences that joined last if too many events are held. They wait for the next reading. */
-  private turnAway(): void {
-    if (this.held <= this.limits.eventsHeldMax) return;
-    this.isWanted = true;
-    for (const audience of [...this.audiences].slice(1).reverse()) {
-      if (this.held <= this.limits.eventsHeldMax) return;
-      for (const watcher of audience.members) this.leave(watcher);
-    }
+  /** Past the limit, only audiences with few events keep them. All of those together take no more than the limit again. */
+  private hold(audience: Audience, event: WatchEvent): void {
+    const { bytesHeldMax, watchersAReadingMax } = this.limits;
+    audience.events?.push(event);
+    audience.bytes += bytesOf(event);
+    this.bytes += POINTER_BYTES;
+    if (this.bytes > bytesHeldMax && audience.bytes > bytesHeldMax / watchersAReadingMax)
+      audience.events = undefined;
   }
+}
+
+function bytesOf({ record, previous }: WatchEvent): number {
+  const bytes = RECORD_BYTES + record.key.length + record.value.length;
+  // The value of a previous record has a buffer of its own.
+  return previous === undefined
+    ? bytes
+    : bytes + 3 * RECORD_BYTES + previous.key.length + previous.value.length;
 }
 
 /** From the first to the last changed key. Used to find concerned watchers, because looking up every key would take too long. */

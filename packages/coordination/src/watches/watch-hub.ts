@@ -318,7 +318,7 @@ export class WatchHub {
       if (stream.isPaused) continue;
       large.isIdle = deliveries < this.limits.deliveriesAStepMax;
       if (!large.isIdle) break;
-      const { events } = audience!;
+      const events = large.eventsOf(audience!);
       if (events.length > 0 && !stream.takes(events)) continue;
       deliveries += 1 + events.length;
       streams.add(stream);

@@ -3,7 +3,7 @@
  * for.
  */
 import { ALL_AFTER, type KeySpan, type Revision } from '../state/values.ts';
-import type { WatchCreation, WatchEvent, WatchSink, WatchSpec } from './watch.ts';
+import type { WatchCreation, WatchEvents, WatchSink, WatchSpec } from './watch.ts';
 import type { HubWatcher } from './watcher.ts';
 
 /** What a stream needs of its hub. */
@@ -126,7 +126,7 @@ export class HubStream {
   }
 
   /** For the hub: whether the sink may get these events now. */
-  takes(events: readonly WatchEvent[]): boolean {
+  takes(events: WatchEvents): boolean {
     if (!this.isPaused && this.sink.takes?.(events) === false) this.pause();
     return !this.isPaused;
   }

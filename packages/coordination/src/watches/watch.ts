@@ -18,6 +18,14 @@ export interface WatchEvent extends KeyEvent {
   readonly previous?: KeyRecord | undefined;
 }
 
+/** An array, or `StoredEvents` for a very large revision. A sink must read those in steps, or read only a few. */
+export interface WatchEvents extends Iterable<WatchEvent> {
+  readonly length: number;
+  /** True: the events cannot be read any more. That happens only after the turn of their delivery. */
+  readonly isCompacted?: boolean;
+  slice(start: number, end: number): Iterable<WatchEvent>;
+}
+
 export type WatchCreation =
   | { readonly kind: 'created'; readonly id: number }
   | { readonly kind: 'refused'; readonly why: 'duplicateWatchId' | 'emptySpan' };
@@ -25,9 +33,9 @@ export type WatchCreation =
 /** Receives the events of a stream. For each watcher, calls are in revision order (C7). There are none inside `create`. */
 export interface WatchSink {
   /** Asked before `events`. False pauses the stream, and the events come again after `resume`. */
-  takes?(events: readonly WatchEvent[]): boolean;
+  takes?(events: WatchEvents): boolean;
   /** Whole revisions in ascending order (C10). `revision`: the current one of the keyspace. Do not change the list. */
-  events(id: number, revision: Revision, events: readonly WatchEvent[]): void;
+  events(id: number, revision: Revision, events: WatchEvents): void;
   /** The watcher's next revision is compacted, so the watcher has ended. */
   compacted(id: number, compactRevision: Revision, revision: Revision): void;
   /** Everything up to `revision` was delivered (C12) to one watcher or, if `id` is undefined, to all of the stream. */

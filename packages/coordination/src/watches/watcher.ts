@@ -57,6 +57,12 @@ export class HubWatcher {
   }
 }
 
+/** Consecutive changes of a revision, by their sub-revisions. `to` is the first change after them. */
+export interface ChangeRun {
+  readonly from: number;
+  to: number;
+}
+
 /**
  * Watchers that want the same events of the same span. The events of a large revision are gathered once for all of
  * them, and each gets the same list.
@@ -67,8 +73,11 @@ export class Audience {
   private readonly puts: boolean;
   private readonly deletes: boolean;
   readonly members = new Set<HubWatcher>();
-  /** The events found so far. */
-  readonly events: WatchEvent[] = [];
+  /** The changes found so far. A deletion goes in the order of keys, so each span has few runs. */
+  readonly runs: ChangeRun[] = [];
+  /** The events of those changes, and their size. Undefined once they are too many to hold. */
+  events: WatchEvent[] | undefined = [];
+  bytes = 0;
 
   constructor(first: HubWatcher) {
     this.span = first.span;
@@ -85,5 +94,11 @@ export class Audience {
   /** Whether it wants a change of a key in its span (C13). */
   wants({ kind }: KeyEvent): boolean {
     return kind === 'put' ? this.puts : this.deletes;
+  }
+
+  addChange(sub: number): void {
+    const last = this.runs.at(-1);
+    if (last?.to === sub) last.to++;
+    else this.runs.push({ from: sub, to: sub + 1 });
   }
 }

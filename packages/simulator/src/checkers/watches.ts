@@ -26,7 +26,8 @@ export class CheckedWatch {
     this.nextRevision = spec.startRevision > 0 ? spec.startRevision : currentRevision + 1;
   }
 
-  events(events: readonly WatchEvent[]): void {
+  events(batch: Iterable<WatchEvent>): void {
+    const events = [...batch];
     const last = events.at(-1)?.record.modRevision ?? 0;
     const expected = this.expectedUpTo(last);
     require(events.length === expected.length, 'C9', () =>

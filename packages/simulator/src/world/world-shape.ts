@@ -90,6 +90,7 @@ export function drawShape(random: SeededRandom, options: ShapeOptions): WorldSha
   // Drawn last, so that adding it did not change the draws above.
   const changesAtOnceMax = random.pick([1, 1, 2, WATCH_LIMITS.changesAtOnceMax]);
   const watchersAReadingMax = random.pick([1, 2, WATCH_LIMITS.watchersAReadingMax]);
-  const watchLimits = { ...WATCH_LIMITS, changesAtOnceMax, watchersAReadingMax };
+  const bytesHeldMax = random.pick([0, WATCH_LIMITS.bytesHeldMax]);
+  const watchLimits = { ...WATCH_LIMITS, changesAtOnceMax, watchersAReadingMax, bytesHeldMax };
   return { ...shape, paces: { ...shape.paces, watchLimits } };
 }

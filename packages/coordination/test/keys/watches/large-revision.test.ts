@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WatchLimits } from '../../../src/limits.ts';
-import type { WatchEvent } from '../../../src/watches/watch.ts';
+import { revision } from '../../../src/state/values.ts';
+import { StoredEvents } from '../../../src/watches/stored-events.ts';
+import type { WatchEvent, WatchEvents } from '../../../src/watches/watch.ts';
 import { WatchWorld, watch } from './watch-world.ts';
 
 const FULL = Number.POSITIVE_INFINITY;
@@ -81,7 +83,7 @@ test('C7 later changes are delivered after it', () => {
 
 test('watchers of the same span share one list, and a previous record is looked up once', () => {
   const world = worldWithKeys([FULL, FULL]);
-  const lists = new Set<readonly WatchEvent[]>();
+  const lists = new Set<WatchEvents>();
   for (const stream of world.streams) {
     const told = stream.events.bind(stream);
     stream.events = (id, at, events) => {
@@ -120,19 +122,36 @@ test('C17 a step gathers for a limited number of watchers', () => {
   world.settle();
 });
 
-test('C17 the number of held events is limited, and all watchers get theirs in the end', () => {
-  const world = worldWithKeys([FULL], { eventsHeldMax: 3 * COUNT });
-  const most = (): number => Math.max(...[...world.stream.clients.values()].map(({ received }) => received));
-  for (let i = 0; i < 10; i++) world.stream.create(watch('key', { to: `kez${i}` }));
-  world.change(...changes(undefined));
-  while (most() === 0) world.hub.catchUp(10);
-  const told = [...world.stream.clients.values()].filter(({ received }) => received > 0);
-  assert.equal(told.length, 3);
+test('C18 past the limit of memory, a watcher with many events gets them from the history', () => {
+  const world = worldWithKeys([], { bytesHeldMax: 10_000, watchersAReadingMax: 10 });
+  const batches: WatchEvents[] = [];
+  const stream = world.hub.openStream({
+    events: (id, _revision, events) => {
+      batches[id] = events;
+    },
+    compacted() {},
+    progress() {},
+  });
+  stream.create(watch('key', { ...ALL, previous: true }));
+  stream.create(watch('key099'));
+  const deletions = changes(undefined);
+  world.change(...deletions.slice(0, 50), ['other', 'value'], ...deletions.slice(50));
   world.settle();
+  const [many, few] = batches;
+  assert.ok(many instanceof StoredEvents && Array.isArray(few));
+  const keysOf = (events: Iterable<WatchEvent>) => [...events].map(({ previous }) => previous?.key);
+  const keys = deletions.map(([name]) => name);
+  assert.deepEqual(keysOf(many), keys);
+  for (const start of [0, 48, 96])
+    assert.deepEqual(keysOf(many.slice(start, start + 4)), keys.slice(start, start + 4));
+  world.history.compactRevision = revision(world.history.revision - 1);
+  assert.equal(many.isCompacted, false);
+  world.history.compactRevision = world.history.revision;
+  assert.equal(many.isCompacted, true);
 });
 
 test('C17 C18 a paused watcher of one reading does not delay the next one', () => {
-  const world = worldWithKeys([FULL, FULL], { eventsHeldMax: COUNT });
+  const world = worldWithKeys([FULL, FULL], { watchersAReadingMax: 1 });
   world.streams[0]!.create(watch('key', ALL));
   const later = world.streams[1]!.create(watch('key', { to: 'kez1' }))!;
   world.change(...changes(undefined));

@@ -62,7 +62,7 @@ class Member {
     hub = new WatchHub(this.machine.history, { ...WATCH_LIMITS, ...limits });
     this.hub = hub;
     this.stream = hub.openStream({
-      events: (id, _revision, events) => this.told.get(id)!.push(...events.map(line)),
+      events: (id, _revision, events) => this.told.get(id)!.push(...[...events].map(line)),
       compacted: (id) => this.told.delete(id),
       progress: () => undefined,
     });

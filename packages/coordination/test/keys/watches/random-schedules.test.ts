@@ -116,7 +116,7 @@ const limits: fc.Arbitrary<Partial<WatchLimits>> = fc.record({
   deliveriesAStepMax: fc.constantFrom(6, 1),
   changesAtOnceMax: fc.constantFrom(WATCH_LIMITS.changesAtOnceMax, 1, 2),
   watchersAReadingMax: fc.constantFrom(100, 2, 1),
-  eventsHeldMax: fc.constantFrom(100, 6, 1),
+  bytesHeldMax: fc.constantFrom(100_000, 1_000, 0),
 });
 
 test('C7 C8 C9 C10 C12 C13 C14 C15 C16 C17 every watcher gets exactly its part of the history, in order', () => {

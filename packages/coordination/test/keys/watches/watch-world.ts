@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { WATCH_LIMITS, type WatchLimits } from '../../../src/limits.ts';
 import { ALL_AFTER, key, type Revision, revision } from '../../../src/state/values.ts';
-import type { WatchEvent, WatchSink, WatchSpec } from '../../../src/watches/watch.ts';
+import type { WatchEvent, WatchEvents, WatchSink, WatchSpec } from '../../../src/watches/watch.ts';
 import { WatchHub } from '../../../src/watches/watch-hub.ts';
 import type { HubStream } from '../../../src/watches/watch-stream.ts';
 import { LinearHistory } from './linear-history.ts';
@@ -100,8 +100,10 @@ export class StreamUnderTest implements WatchSink {
     return !this.declines;
   }
 
-  events(id: number, at: Revision, events: readonly WatchEvent[]): void {
+  events(id: number, at: Revision, batch: WatchEvents): void {
     const client = this.clientOf(id);
+    const events = [...batch];
+    assert.equal(batch.length, events.length);
     assert.ok(!this.declines, 'events that were declined');
     assert.ok(events.length > 0, 'an empty batch');
     const { history } = this.world;

@@ -210,6 +210,18 @@ test('a stream that ends in the middle of it sends nothing more', async () => {
   assert.deepEqual(hub.calls, ['pause', 'pause', 'cancel 1', 'close']);
 });
 
+for (const phase of ['measured', 'written'])
+  test(`C9 the stream fails if a compaction takes its events while they are ${phase}`, async () => {
+    const { stream, hub } = openWatch({ watch_id: 1n });
+    const stored = Object.assign([...DELETIONS], { isCompacted: false });
+    hub.sink.events(1, revision(7), stored);
+    while (phase === 'written' && stream.call.partBytes.length < 3) await turn();
+    stored.isCompacted = true;
+    for (let i = 0; i < 10; i++) await turn();
+    assert.match(stream.call.status!, /^14 .*compaction/);
+    assert.equal(hub.calls.at(-1), 'close');
+  });
+
 test('R19 a client that keeps sending requests without reading is refused', async () => {
   const { stream, hub } = openWatch({ watch_id: 1n });
   stream.call.flowing = false;

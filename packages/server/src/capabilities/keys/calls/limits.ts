@@ -21,8 +21,8 @@ export const PROGRESS_INTERVAL_MS = 600_000;
 export const WATCH_EVENTS_AT_ONCE_MAX = 1_000;
 export const WATCH_BYTES_AT_ONCE_MAX = 1024 * 1024;
 
-/** One such piece: events measured, and bytes written besides one event. */
-export const WATCH_PIECE_EVENTS_MEASURED_MAX = 5_000;
+/** One such piece: its events, and the bytes written besides one event. */
+export const WATCH_PIECE_EVENTS_MAX = 1_000;
 export const WATCH_PIECE_BYTES_MAX = 64 * 1024;
 
 /** Bytes of responses that wait behind a long response on a watch stream; past it the stream fails. */

@@ -3,7 +3,7 @@
  * etcd, the latest proclamation counts, and those of a leader that was replaced meanwhile may be left out.
  */
 import { RPC } from '@synod/client/rpc.ts';
-import type { KeyRecord, KeySpan, RangeResult, Revision, WatchEvent, WatchSink } from '@synod/coordination';
+import type { KeyRecord, KeySpan, RangeResult, Revision, WatchEvents, WatchSink } from '@synod/coordination';
 import type { CallerService, Outcome } from '@synod/coordination/recipes/caller-service.ts';
 import { contenderSpan, ownerQuery } from '@synod/coordination/recipes/ownership.ts';
 import type { WatchStream } from '@synod/coordination/service/service-api.ts';
@@ -106,11 +106,11 @@ class Observation implements StreamListener, LeaderBoundStream, WatchSink {
     this.isRevoked = creation.isRevoked;
   }
 
-  takes(events: readonly WatchEvent[]): boolean {
+  takes(events: WatchEvents): boolean {
     return this.pace.takes(events);
   }
 
-  events(id: number, _revision: Revision, events: readonly WatchEvent[]): void {
+  events(id: number, _revision: Revision, events: WatchEvents): void {
     for (const { kind, record } of events) {
       const { watch } = this;
       if (watch === undefined || watch.id !== id) return;

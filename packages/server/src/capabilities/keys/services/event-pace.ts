@@ -2,7 +2,7 @@
  * Gives the events of a stream their client's time and memory (AD14). One large value may go to thousands of streams. A stream that
  * must wait keeps no events: it falls behind, and gets them from the history later.
  */
-import type { WatchEvent } from '@synod/coordination';
+import { StoredEvents, type WatchEvents } from '@synod/coordination';
 import type { Admission } from '../../../base/admission/admission.ts';
 import type { RequestKind } from '../../../base/admission/lanes.ts';
 import { SMALL_BYTES } from '../../../base/admission/limits.ts';
@@ -35,7 +35,7 @@ export class EventPace {
   }
 
   /** See `WatchSink.takes`. */
-  takes(events: readonly WatchEvent[]): boolean {
+  takes(events: WatchEvents): boolean {
     if (this.next !== undefined) return !this.isWaiting;
     const bytes = sizeOf(events);
     if (this.backlog?.hold(0) !== false && (bytes <= SMALL_BYTES || this.admitNow(bytes))) return true;
@@ -102,7 +102,8 @@ export class EventPace {
 }
 
 /** Stops counting where a response would go in pieces. */
-function sizeOf(events: readonly WatchEvent[]): number {
+function sizeOf(events: WatchEvents): number {
+  if (events instanceof StoredEvents) return WATCH_BYTES_AT_ONCE_MAX;
   let bytes = 0;
   for (const { record, previous } of events) {
     bytes += EVENT_BYTES + record.key.length + record.value.length + (previous?.value.length ?? 0);

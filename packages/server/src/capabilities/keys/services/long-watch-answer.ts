@@ -1,13 +1,13 @@
 /**
  * A watch response with very many events: one WatchResponse, or several if the watch takes fragments. Each is measured first,
- * because a message's size comes before its bytes. Then it is sent in pieces, no faster than the client reads them. So only the list
- * of events and one encoded piece are in memory.
+ * because a message's size comes before its bytes. Then it is sent in pieces, no faster than the client reads them. So only one
+ * encoded piece is in memory.
  */
 
-import type { Revision, WatchEvent } from '@synod/coordination';
+import type { Revision, WatchEvent, WatchEvents } from '@synod/coordination';
 import type { Work } from '../../../base/admission/work.ts';
 import type { EtcdContext } from '../calls/etcd-context.ts';
-import { WATCH_PIECE_BYTES_MAX, WATCH_PIECE_EVENTS_MEASURED_MAX } from '../calls/limits.ts';
+import { WATCH_BYTES_AT_ONCE_MAX, WATCH_PIECE_BYTES_MAX, WATCH_PIECE_EVENTS_MAX } from '../calls/limits.ts';
 import type { StreamCall } from '../calls/rpc.ts';
 import { eventSize, writeEvent } from '../messages/key-value.ts';
 import { WATCH_EVENTS, writeWatchAnswer } from '../messages/watch.ts';
@@ -21,13 +21,15 @@ export interface LongWatchAnswerParts {
   readonly call: StreamCall;
   readonly watchId: number;
   readonly revision: Revision;
-  readonly events: readonly WatchEvent[];
+  readonly events: WatchEvents;
   /** Messages with several events stay below this size; undefined: all events go in one message. */
   readonly fragmentBytesMax: number | undefined;
   /** Called after each piece. */
   readonly wrote: () => void;
   /** Called once, unless `stop` was called. `hasRoom` is false if the client has yet to read what was sent last. */
   readonly done: (hasRoom: boolean) => void;
+  /** Called instead if a compaction has taken the remaining events. */
+  readonly overtaken: () => void;
 }
 
 export class LongWatchAnswer {
@@ -55,7 +57,9 @@ export class LongWatchAnswer {
     this.isPlanned = true;
     this.parts.work.later(() => {
       this.isPlanned = false;
-      if (!this.isOver) this.piece();
+      if (this.isOver) return;
+      if (this.parts.events.isCompacted) this.parts.overtaken();
+      else this.piece();
     });
   }
 
@@ -84,15 +88,20 @@ export class LongWatchAnswer {
   /** Searches the end of the message, and begins the message when it is found. @returns false if the client reads slowly */
   private measure(): boolean {
     const { events, fragmentBytesMax = Number.POSITIVE_INFINITY } = this.parts;
-    const pieceEnd = Math.min(events.length, this.position + WATCH_PIECE_EVENTS_MEASURED_MAX);
-    while (this.position < pieceEnd) {
-      const size = eventSize(events[this.position]!);
+    const pieceBytes = this.bytes + WATCH_BYTES_AT_ONCE_MAX;
+    for (const event of this.nextEvents(events.length)) {
+      const size = eventSize(event);
       const isPast = ANSWER_HEAD_BYTES + this.bytes + size >= fragmentBytesMax;
       if (isPast && this.position > this.from) return this.begin();
       this.bytes += size;
       this.position++;
+      if (this.bytes >= pieceBytes) break;
     }
     return this.position < events.length || this.begin();
+  }
+
+  private nextEvents(end: number): Iterable<WatchEvent> {
+    return this.parts.events.slice(this.position, Math.min(end, this.position + WATCH_PIECE_EVENTS_MAX));
   }
 
   private begin(): boolean {
@@ -108,10 +117,13 @@ export class LongWatchAnswer {
   }
 
   private write(): boolean {
-    const { context, call, events } = this.parts;
+    const { context, call } = this.parts;
     const { writer } = context;
-    while (this.position < this.to && writer.length < WATCH_PIECE_BYTES_MAX)
-      writeEvent(writer, WATCH_EVENTS, events[this.position++]!);
+    for (const event of this.nextEvents(this.to)) {
+      writeEvent(writer, WATCH_EVENTS, event);
+      this.position++;
+      if (writer.length >= WATCH_PIECE_BYTES_MAX) break;
+    }
     return call.continueMessage(writer.finish());
   }
 }

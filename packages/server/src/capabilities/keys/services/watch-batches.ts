@@ -3,7 +3,7 @@
  * A response costs a client several times as much as one more event in it. So a stream that has just sent many
  * responses collects events for some milliseconds more.
  */
-import type { Revision, WatchEvent } from '@synod/coordination';
+import type { Revision, WatchEvent, WatchEvents } from '@synod/coordination';
 import type { EtcdContext } from '../calls/etcd-context.ts';
 import {
   WATCH_BATCHED_BYTES_MAX,
@@ -39,7 +39,7 @@ export class WatchBatches {
   }
 
   /** `false`: the events are too large to wait, and were not taken. */
-  add(watchId: number, revision: Revision, events: readonly WatchEvent[]): boolean {
+  add(watchId: number, revision: Revision, events: WatchEvents): boolean {
     let bytes = 0;
     for (const event of events) {
       bytes += encodedEvents.get(event)?.length ?? eventSize(event);

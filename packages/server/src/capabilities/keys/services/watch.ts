@@ -4,7 +4,13 @@
  */
 
 import { assert, unreachable } from '@synod/consensus';
-import type { Revision, WatchEvent, WatchSink, WatchSpec } from '@synod/coordination';
+import {
+  type Revision,
+  StoredEvents,
+  type WatchEvents,
+  type WatchSink,
+  type WatchSpec,
+} from '@synod/coordination';
 import type { WatchStream } from '@synod/coordination/service/service-api.ts';
 import { MESSAGE_OVERHEAD_BYTES } from '@synod/network/grpc/limits.ts';
 import { STATUS, STATUS_NAMES, type StatusCode } from '@synod/network/grpc/status.ts';
@@ -119,6 +125,8 @@ const REFUSALS = {
   noMemory:
     "synod: your watches fill your share of this member's memory. Cancel some, watch a prefix instead of many keys, or raise --memory-limit",
 } as const;
+
+const OVERTAKEN = 'synod: a compaction has overtaken the events that were being sent. Watch again';
 
 /** A status as etcd's clients print it. etcd reports a forbidden watch in this form. */
 function statusText(code: EtcdErrorCode): string {
@@ -283,11 +291,11 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
     this.context.observer.watchProgressTold(performance.now() - startedMs);
   }
 
-  takes(events: readonly WatchEvent[]): boolean {
+  takes(events: WatchEvents): boolean {
     return this.pace.takes(events);
   }
 
-  events(id: number, revision: Revision, events: readonly WatchEvent[]): void {
+  events(id: number, revision: Revision, events: WatchEvents): void {
     const watch = this.watches.get(id);
     if (watch === undefined) return;
     if (watch.isRevoked?.()) {
@@ -295,13 +303,14 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
       return;
     }
     watch.hadEvents = true;
-    if (this.watches.size >= BATCHING_WATCHES_MIN && this.batches.add(id, revision, events)) return;
+    const isHeld = !(events instanceof StoredEvents);
+    if (isHeld && this.watches.size >= BATCHING_WATCHES_MIN && this.batches.add(id, revision, events)) return;
     this.batches.flush();
     const startedMs = events.length < TIMED_EVENTS_MIN ? undefined : performance.now();
     const fragmentBytesMax = watch.fragment
       ? this.context.options.requestBytesMax + MESSAGE_OVERHEAD_BYTES
       : undefined;
-    if (!this.sendAtOnce(id, revision, events, fragmentBytesMax))
+    if (!isHeld || !this.sendAtOnce(id, revision, events, fragmentBytesMax))
       this.sendInPieces(id, revision, events, fragmentBytesMax);
     this.reportSent(events.length, startedMs);
   }
@@ -331,7 +340,7 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
   private sendAtOnce(
     id: number,
     revision: Revision,
-    events: readonly WatchEvent[],
+    events: WatchEvents,
     fragmentBytesMax = Number.POSITIVE_INFINITY,
   ): boolean {
     if (events.length > WATCH_EVENTS_AT_ONCE_MAX) return false;
@@ -352,7 +361,7 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
   private sendInPieces(
     watchId: number,
     revision: Revision,
-    events: readonly WatchEvent[],
+    events: WatchEvents,
     fragmentBytesMax: number | undefined,
   ): void {
     assert(this.long === undefined, 'the hub sends no events to a paused stream');
@@ -368,6 +377,8 @@ export class EtcdWatchStream implements StreamListener, WatchSink, LeaderBoundSt
       fragmentBytesMax,
       wrote: () => this.pace.sent(true),
       done,
+      // Clients resume after this status, and then learn of the compaction in the usual way.
+      overtaken: () => this.fail(STATUS.unavailable, OVERTAKEN),
     });
     this.hasRoom = false;
     this.hubStream.pause();

@@ -1,7 +1,7 @@
 /** Sends the changes below a prefix as lines of JSON, no faster than a person can follow. */
 import type { ServerResponse } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { KeyEvent } from '@synod/coordination';
+import type { WatchEvents } from '@synod/coordination';
 import type { WatchSink } from '@synod/coordination/service/service-api.ts';
 import { type ShownChange, WATCH_CHANGES_MAX, type WatchLine } from '@synod/dashboard/api/calls.ts';
 import { WATCH_LINE_INTERVAL_MS, WATCH_SILENCE_MS_MAX } from '../../../host/page-calls/limits.ts';
@@ -57,8 +57,8 @@ class LatestChanges implements WatchSink {
     return this.count > 0 || this.nextRevision === 0;
   }
 
-  events(_id: number, _revision: number, events: readonly KeyEvent[]): void {
-    for (const event of events.slice(-WATCH_CHANGES_MAX)) {
+  events(_id: number, _revision: number, events: WatchEvents): void {
+    for (const event of events.slice(Math.max(events.length - WATCH_CHANGES_MAX, 0), events.length)) {
       if (this.changes.push(shownChange(event)) > WATCH_CHANGES_MAX) this.changes.shift();
       this.nextRevision = event.record.modRevision + 1;
     }
