@@ -62,7 +62,7 @@ const CALL_STATUS: Partial<Record<SqsErrorName, StatusCode>> = {
 /** What a simulated member has too. */
 type QueueServerHost = BrokerHost &
   Pick<BasicHost, 'serving' | 'calls' | 'log' | 'metrics'> &
-  Partial<Pick<BasicHost, 'admission'>> & {
+  Partial<Pick<BasicHost, 'admission' | 'checks'>> & {
     readonly config: Pick<BasicHost['config'], 'accessKeyPassphrases'>;
   };
 
@@ -95,6 +95,7 @@ export class QueueServer implements SqsFrontParts {
       this.seconds,
     );
     host.metrics.counters('synod_queue_errors_total', 'Requests for queues that failed.', () => this.errors);
+    host.checks?.ofMember.push(() => this.upkeep?.findings() ?? []);
     host.calls.keys = {
       prefix: KEY_PREFIX,
       range: (query, caller) => this.forOwnClient((member) => rangeOfQueue(member, query, caller)),

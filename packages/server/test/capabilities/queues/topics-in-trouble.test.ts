@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { PUBLISHED } from '@synod/coordination/queues/queue-commands.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import { until } from '@synod/network/test/until.ts';
+import { LATE_SAMPLES, LateLetters } from '../../../src/capabilities/queues/broker/late-letters.ts';
 import { submit } from '../../../src/host/service-calls.ts';
 import { backUp, restoredCluster, temporaryDirectory } from '../../backup/test-backups.ts';
 import { TestCluster } from '../../member/test-cluster.ts';
@@ -49,6 +50,24 @@ test('TP1 a topic holds the messages of a full group, through a backup too, and 
   const readyIn = async ({ name }: TestQueue) => (await new TestQueue(restored, name).counts())[0]!;
   await until(async () => (await readyIn(far)) > before! + count);
   assert.deepEqual([await readyIn(near), await readyIn(far)], [count + 1, before! + count + 1]);
+});
+
+test('health warns while copies wait long for another group', async (context) => {
+  const { client, synod } = await queueMember(context, { storeBytesMax: 1_000_000 });
+  const [topic, far] = [await TestTopic.created(client), await client.queue({}, { 'synod:group': 2 })];
+  await topic.subscribe(far);
+  await assert.rejects(until(() => far.send('x'.repeat(100_000)).then(() => false)));
+  await topic.publish('x'.repeat(100_000));
+  const warns = async () =>
+    /waited in queues-1 for queues-2 .*: 1 of them/.test((await synod('health')).stdout);
+  assert.equal(await warns(), false);
+  const { sample } = LateLetters.prototype;
+  context.mock.method(LateLetters.prototype, 'sample', function (this: LateLetters) {
+    for (let second = 0; second < LATE_SAMPLES; second++) sample.call(this);
+  });
+  await until(warns);
+  await far.call('PurgeQueue');
+  await until(async () => !(await warns()));
 });
 
 test('RC7 a message arrives, although the group of its topic had sent letters with this number before', async (context) => {

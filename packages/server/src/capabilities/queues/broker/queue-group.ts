@@ -9,6 +9,7 @@ import type { CoordinationService, OrderedRequests } from '@synod/coordination/s
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { type DefinedQueue, gateIn } from '../model/queue-definition.ts';
 import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
+import { LateLetters } from './late-letters.ts';
 import { errorOf, isFailure, leads, unavailable } from './service-calls.ts';
 
 const UNUSED_POLL_MS = 5;
@@ -40,6 +41,7 @@ export class QueueGroup {
   readonly number: number;
   readonly service: CoordinationService;
   readonly state: Queues;
+  readonly lateLetters: LateLetters;
   /** False for good once the group moves away or closes. Begin nothing more then. */
   isServed = true;
   /** The commands and questions that are under way. */
@@ -54,6 +56,7 @@ export class QueueGroup {
     this.number = number;
     this.service = service;
     this.state = state;
+    this.lateLetters = new LateLetters(number, state.store.outbox);
     this.clock = clock;
     this.openRequests = () => service.openOrderedRequests((propose) => clock.defer(propose));
     this.requests = this.openRequests();

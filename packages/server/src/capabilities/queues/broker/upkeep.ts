@@ -7,6 +7,7 @@ import type { PartSettings } from '@synod/coordination/queues/queue-commands.ts'
 import { present } from '@synod/coordination/state/present.ts';
 import type { Timer } from '@synod/network/timers/timer-clock.ts';
 import type { Log } from '../../../base/log/log.ts';
+import type { HealthFinding } from '../../../host/health.ts';
 import type { HostHolds } from '../../../services/backup/taking/backup-holds.ts';
 import { QUEUES_A_STEP } from '../model/limits.ts';
 import { activeTask, type DefinedQueue, inletsOf } from '../model/queue-definition.ts';
@@ -57,10 +58,16 @@ export class QueueUpkeep {
     this.broker.clock.clear(this.timer);
   }
 
+  findings(): HealthFinding[] {
+    const led = [...this.broker.groups.served.values()].filter((group) => group.leads);
+    return led.flatMap((group) => [...group.lateLetters.findings()]);
+  }
+
   private review(): void {
     this.followDirectory();
     const busy = [...this.broker.needingUpkeep.keys()];
     for (const group of this.broker.groups.served.values()) {
+      group.lateLetters.sample();
       this.emptyOutbox(group);
       this.emptyInlets(
         group,

@@ -1,0 +1,38 @@
+/** Tells health of letters that wait long for another group. An outbox stores no times, so its numbers are sampled. */
+import type { QueueOutbox } from '@synod/coordination/queues/outbox.ts';
+import { type HealthFinding, warning } from '../../../host/health.ts';
+
+/** With a sample each second, a letter is late after half a minute, as an event of a bucket is. */
+export const LATE_SAMPLES = 30;
+
+export class LateLetters {
+  private readonly group: number;
+  private readonly outbox: QueueOutbox;
+  /** The last number that was posted to each group for which letters waited. Oldest sample first. */
+  private readonly samples: Map<number, number>[] = [];
+
+  constructor(group: number, outbox: QueueOutbox) {
+    this.group = group;
+    this.outbox = outbox;
+  }
+
+  sample(): void {
+    const { outbox, samples } = this;
+    samples.push(new Map(outbox.targets.map((target) => [target, outbox.postedTo(target)])));
+    if (samples.length > LATE_SAMPLES + 1) samples.shift();
+  }
+
+  *findings(): Generator<HealthFinding> {
+    if (this.samples.length <= LATE_SAMPLES) return;
+    for (const [target, posted] of this.samples[0] ?? []) {
+      const count = posted - this.outbox.handedOverTo(target);
+      if (count > 0)
+        yield warning(
+          `Messages have waited in ${nameOf(this.group)} for ${nameOf(target)} for more than ${LATE_SAMPLES} s: ${count} of them. None is lost.`,
+          `If ${nameOf(target)} is down or full, mend that first. Otherwise publish more slowly, or create the topic and its queues with the same tag synod:group.`,
+        );
+    }
+  }
+}
+
+const nameOf = (group: number): string => (group === 0 ? 'group 0' : `queues-${group}`);
