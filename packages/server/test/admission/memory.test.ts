@@ -65,6 +65,19 @@ test('AD5 a user that takes all it can leaves room for another, waits, and is th
   assert.equal(world.admission.figures.refusals.busy, 2);
 });
 
+test('AD5 a request waits on while the earlier ones of its user get their memory', async () => {
+  const world = new SteppedAdmission(MEMORY);
+  const works = Array.from({ length: 8 }, () => world.begin('a'));
+  const reserved = works.map((work) => work.reserve(60 * 2 ** 20));
+  for (const [at, work] of works.entries()) {
+    await reserved[at];
+    world.pass(WAIT_MS_MAX * 0.75);
+    work.end();
+    world.turns(1);
+  }
+  assert.equal(world.admission.figures.refusals.busy, 0);
+});
+
 test('an answer that could never fit is refused, with the remedy', () => {
   const world = new SteppedAdmission(MEMORY);
   const asked = world.ask(world.begin('a'), 100);

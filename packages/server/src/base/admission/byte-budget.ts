@@ -20,6 +20,12 @@ export interface LimitedWait {
   readonly giveUp: () => void;
 }
 
+interface RoomWait extends LimitedWait {
+  readonly go: () => void;
+  /** Begins again whenever another holding of the owner gets its room. */
+  sinceMs: number;
+}
+
 export class ByteBudget {
   readonly bytesMax: number;
   /** Holdings that wait for their client to read or send. The holder adds and deletes its own. */
@@ -31,7 +37,7 @@ export class ByteBudget {
   /** Its bytes count neither for its owner nor in `sharedBytes`. */
   private overdrawn: ByteHolding | undefined;
   /** Oldest first. */
-  private readonly waiting = new Map<ByteHolding, LimitedWait & { readonly go: () => void }>();
+  private readonly waiting = new Map<ByteHolding, RoomWait>();
   private isGranting = false;
   private timer: Timer | undefined;
 
@@ -125,8 +131,15 @@ export class ByteBudget {
     this.isGranting = true;
     this.clock.defer(() => {
       this.isGranting = false;
-      for (const [holding, { go }] of [...this.waiting])
-        if (this.waiting.has(holding) && this.hasRoom(holding) && this.waiting.delete(holding)) go();
+      const served = new Set<string>();
+      for (const [holding, { go }] of [...this.waiting]) {
+        if (!this.waiting.has(holding) || !this.hasRoom(holding)) continue;
+        this.waiting.delete(holding);
+        served.add(holding.owner);
+        go();
+      }
+      const nowMs = this.clock.nowMs();
+      for (const wait of this.waiting.values()) if (served.has(wait.owner)) wait.sinceMs = nowMs;
     });
   }
 

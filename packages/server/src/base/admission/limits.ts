@@ -37,7 +37,7 @@ export const ANSWER_BYTES_MAX = 2 ** 31;
 /** A request or an answer up to this size never waits for memory. The limit on connections bounds their sum. */
 export const SMALL_BYTES = 16 * 1024;
 
-/** A request that has waited this long for memory, or for the same client's earlier requests, is refused. */
+/** A request is refused if its owner gets no memory for this long, or if it waits this long for its client's earlier requests. */
 export const WAIT_MS_MAX = 10_000;
 /** While others wait for memory, a client that has neither read nor sent for this long loses its request. */
 export const STALL_MS_MAX = 3_000;
