@@ -33,7 +33,7 @@ const RETRY_MS = 20;
 const DEADLINE_MS = 1_000;
 const OPEN_LOOP_CONNECTIONS = 16;
 /** More requests in one turn would keep the flooder from reading its answers. */
-const BURST_MAX = 100;
+const burstMax = (perSecond: number): number => Math.max(100, perSecond / 100);
 
 process.on('disconnect', () => process.exit());
 const [order] = (await once(process, 'message')) as [FloodOrder];
@@ -69,7 +69,10 @@ function atRate(perSecond: number): void {
   );
   const startedMs = performance.now();
   setInterval(() => {
-    const due = Math.min((perSecond * (performance.now() - startedMs)) / 1000, counts.offered + BURST_MAX);
+    const due = Math.min(
+      (perSecond * (performance.now() - startedMs)) / 1000,
+      counts.offered + burstMax(perSecond),
+    );
     while (counts.offered < due) void attempt(typical.step, clients[counts.offered % clients.length]!, 0);
   }, 1);
 }

@@ -1,7 +1,6 @@
 /** A session of ZooKeeper's protocol on one connection. It reads only the header of an answer. */
 import type { Socket } from 'node:net';
 import { FIRST_REQUEST } from '../../../server/src/capabilities/zookeeper/commands/zookeeper-client.ts';
-import { FrameSplitter } from '../../../server/src/capabilities/zookeeper/connection/frame-splitter.ts';
 import { type Format, framed, JuteReader } from '../../../server/src/capabilities/zookeeper/records/jute.ts';
 import { OPCODE } from '../../../server/src/capabilities/zookeeper/records/opcodes.ts';
 import {
@@ -24,23 +23,25 @@ interface SessionWish {
 type Written<Request> = Pick<Format<Request>, 'write'>;
 
 const PING_XID = -2;
+const LENGTH_BYTES = 4;
+/** Enough for the challenge of a login. */
+const KEPT_BYTES = 512;
 
 export class ZooKeeperLink {
   readonly socket: Socket;
   /** Answers come in the order of the requests. Undefined: the connection has ended. */
-  private readonly waiting: ((frame: Buffer | undefined) => void)[] = [];
+  private readonly waiting = new Map<number, (frame: Buffer | undefined) => void>();
+  private asked = 0;
+  private answered = 0;
   private readonly session: Promise<void>;
 
   constructor(socket: Socket, wish: SessionWish) {
     this.socket = socket;
-    const splitter = new FrameSplitter(2 ** 30, {
-      // Events and the answers to pings have negative xids.
-      onFrame: (frame) => frame.readInt32BE() >= 0 && this.waiting.shift()?.(frame),
-      onBadLength: () => socket.destroy(),
-    });
-    socket.on('data', (bytes: Buffer) => splitter.push(bytes)).on('error', () => {});
+    // Events and the answers to pings have negative xids.
+    const read = skimming((frame) => frame.readInt32BE() >= 0 && this.answer(frame));
+    socket.on('data', read).on('error', () => {});
     socket.on('close', () => {
-      for (const take of this.waiting.splice(0)) take(undefined);
+      while (this.waiting.size > 0) this.answer(undefined);
     });
     this.session = this.begin(wish);
     this.session.catch(() => socket.destroy());
@@ -80,13 +81,39 @@ export class ZooKeeperLink {
     return reader;
   }
 
+  private answer(frame: Buffer | undefined): void {
+    this.waiting.get(this.answered)?.(frame);
+    this.waiting.delete(this.answered++);
+  }
+
   private exchange(frame: Buffer): Promise<Buffer> {
     return new Promise((resolve, reject) => {
       const take = (answer: Buffer | undefined): void =>
         answer === undefined ? reject(new Error('the connection was lost')) : resolve(answer);
       if (this.socket.destroyed) return take(undefined);
-      this.waiting.push(take);
+      this.waiting.set(this.asked++, take);
+      // The requests of a turn share one system call.
+      this.socket.cork();
+      process.nextTick(() => this.socket.uncork());
       this.socket.write(frame);
     });
   }
+}
+
+/** Gives the beginning of each frame. Assembling long frames would cost the flooder more than they cost the member. */
+function skimming(take: (beginning: Buffer) => void): (bytes: Buffer) => void {
+  let held: Buffer = Buffer.alloc(0);
+  let skippedBytes = 0;
+  return (received) => {
+    const bytes = held.length === 0 ? received : Buffer.concat([held, received]);
+    let at = skippedBytes;
+    while (at + LENGTH_BYTES <= bytes.length) {
+      const [start, length] = [at + LENGTH_BYTES, bytes.readInt32BE(at)];
+      const end = start + Math.min(length, KEPT_BYTES);
+      if (end > bytes.length) break;
+      take(bytes.subarray(start, end));
+      at = start + length;
+    }
+    [held, skippedBytes] = [bytes.subarray(at), Math.max(at - bytes.length, 0)];
+  };
 }
