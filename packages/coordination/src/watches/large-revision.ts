@@ -13,8 +13,9 @@ import type { WatchEvent, WatchEvents } from './watch.ts';
 import { Audience, type HubWatcher } from './watcher.ts';
 import { WatcherIndex } from './watcher-index.ts';
 
-/** What the objects of a record take in memory, besides its key and value. */
-const RECORD_BYTES = 200;
+/** What the objects of an event take in memory, and those of a previous record with its own buffer. */
+const EVENT_BYTES = 200;
+const PREVIOUS_BYTES = 600;
 const POINTER_BYTES = 8;
 
 export class LargeRevision {
@@ -172,11 +173,10 @@ export class LargeRevision {
 }
 
 function bytesOf({ record, previous }: WatchEvent): number {
-  const bytes = RECORD_BYTES + record.key.length + record.value.length;
-  // The value of a previous record has a buffer of its own.
+  const bytes = EVENT_BYTES + record.key.length + record.value.length;
   return previous === undefined
     ? bytes
-    : bytes + 3 * RECORD_BYTES + previous.key.length + previous.value.length;
+    : bytes + PREVIOUS_BYTES + previous.key.length + previous.value.length;
 }
 
 /** From the first to the last changed key. Used to find concerned watchers, because looking up every key would take too long. */

@@ -28,7 +28,10 @@ export class StoredEvents implements WatchEvents {
   }
 
   get isCompacted(): boolean {
-    return isCompactedSince(this.history, this.compactRevision, this.revision);
+    const { history, revision } = this;
+    // A compaction keeps the changes of its own revision, but not the records before them.
+    if (!this.wantsPrevious) return history.compactRevision > revision;
+    return isCompactedSince(history, this.compactRevision, revision);
   }
 
   [Symbol.iterator](): Iterator<WatchEvent> {

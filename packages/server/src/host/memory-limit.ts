@@ -21,3 +21,8 @@ export function memoryLimitOf({ memoryBytesMax }: MemoryConfig): number {
 export function memoryOfThread(config: MemoryConfig): number {
   return memoryLimitOf(config) / (1 + (config.workers ?? 0) + (config.capabilityThreads ?? 0));
 }
+
+/** The memory for the events of one large deletion. They are on Node's heap, which has a limit of its own. */
+export function eventBytesOf(config: MemberConfig): number {
+  return Math.min(memoryLimitOf(config) / 16, 512 * 2 ** 20);
+}

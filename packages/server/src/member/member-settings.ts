@@ -1,6 +1,11 @@
 /** What follows from the configuration for every group and every process of a member. */
 import { memberId } from '@synod/consensus';
-import { type CoordinationMachine, DEFAULT_LEADER_RANK, SHIPPED_PACES } from '@synod/coordination';
+import {
+  type CoordinationMachine,
+  DEFAULT_LEADER_RANK,
+  SHIPPED_PACES,
+  WATCH_LIMITS,
+} from '@synod/coordination';
 import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { COMMIT_BYTES } from '@synod/coordination/limits.ts';
 import type { DiskFloor } from '../base/disk/disk-floor.ts';
@@ -8,7 +13,7 @@ import { PasswordHasher } from '../base/passwords/password-hasher.ts';
 import { CLOCK } from '../base/runtime/runtime.ts';
 import type { SharedSettings } from '../engine/groups/group-surroundings.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { memoryLimitOf, UNWRITTEN_MEMORY_SHARE } from '../host/memory-limit.ts';
+import { eventBytesOf, memoryLimitOf, UNWRITTEN_MEMORY_SHARE } from '../host/memory-limit.ts';
 import { isLoginSecret } from '../services/access-keys/secret-seal.ts';
 import { COMMAND_OVERHEAD_BYTES } from './limits.ts';
 import type { ReplicaOwner } from './open-member-replica.ts';
@@ -36,6 +41,7 @@ export function sharedSettings(
     paces: {
       ...SHIPPED_PACES,
       commitsBehindMax: (UNWRITTEN_MEMORY_SHARE * memoryLimitOf(config)) / COMMIT_BYTES,
+      watchLimits: { ...WATCH_LIMITS, bytesHeldMax: eventBytesOf(config) },
       ...config.paces,
     },
   };

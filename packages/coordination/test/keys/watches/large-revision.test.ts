@@ -134,10 +134,11 @@ test('C18 past the limit of memory, a watcher with many events gets them from th
   });
   stream.create(watch('key', { ...ALL, previous: true }));
   stream.create(watch('key099'));
+  stream.create(watch('key', ALL));
   const deletions = changes(undefined);
   world.change(...deletions.slice(0, 50), ['other', 'value'], ...deletions.slice(50));
   world.settle();
-  const [many, few] = batches;
+  const [many, few, plain] = batches;
   assert.ok(many instanceof StoredEvents && Array.isArray(few));
   const keysOf = (events: Iterable<WatchEvent>) => [...events].map(({ previous }) => previous?.key);
   const keys = deletions.map(([name]) => name);
@@ -147,7 +148,7 @@ test('C18 past the limit of memory, a watcher with many events gets them from th
   world.history.compactRevision = revision(world.history.revision - 1);
   assert.equal(many.isCompacted, false);
   world.history.compactRevision = world.history.revision;
-  assert.equal(many.isCompacted, true);
+  assert.deepEqual([many.isCompacted, plain?.isCompacted, [...plain!].length], [true, false, COUNT]);
 });
 
 test('C17 C18 a paused watcher of one reading does not delay the next one', () => {

@@ -126,7 +126,7 @@ const REFUSALS = {
     "synod: your watches fill your share of this member's memory. Cancel some, watch a prefix instead of many keys, or raise --memory-limit",
 } as const;
 
-const OVERTAKEN = 'synod: a compaction has overtaken the events that were being sent. Watch again';
+const OVERTAKEN = 'synod: a compaction has removed the events while they were sent. Watch again';
 
 /** A status as etcd's clients print it. etcd reports a forbidden watch in this form. */
 function statusText(code: EtcdErrorCode): string {
