@@ -279,7 +279,8 @@ export class WatchHub {
     if (this.large?.isIdle === true) this.dissolveLarge();
     if (this.large === undefined) this.beginLarge(first, revision);
     else {
-      this.large.isWanted = true;
+      // The stream pauses after each long batch. It must not end the reading that its other watchers wait for.
+      this.large.isWanted ||= ![...first.stream.behind].some(({ audience }) => audience !== undefined);
       this.ready.delete(first.stream);
     }
     return this.limits.changesAtOnceMax;
@@ -405,6 +406,7 @@ export class WatchHub {
     this.delayed.delete(watcher);
     if (watcher.audience === undefined) return;
     this.large?.leave(watcher);
+    if (!watcher.stream.isPaused && watcher.stream.behind.size > 0) this.ready.add(watcher.stream);
     if (this.large?.isEmpty) this.dissolveLarge();
   }
 

@@ -23,6 +23,6 @@ export function memoryOfThread(config: MemoryConfig): number {
 }
 
 /** The memory for the events of one large deletion. They are on Node's heap, which has a limit of its own. */
-export function eventBytesOf(config: MemberConfig): number {
+export function eventBytesOf(config: MemoryConfig): number {
   return Math.min(memoryLimitOf(config) / 16, 512 * 2 ** 20);
 }

@@ -163,6 +163,33 @@ test('C17 C18 a paused watcher of one reading does not delay the next one', () =
   world.settle();
 });
 
+test('a stream that pauses after each batch has one reading, also before a second large revision', () => {
+  const world = worldWithKeys([1]);
+  for (let i = 0; i < 20; i++) world.stream.create(watch('key', { to: `kez${i}` }));
+  const before = world.history.rowsRead;
+  world.change(...changes(undefined));
+  world.change(...changes('new', 'other'));
+  do {
+    world.stream.drain(1);
+    while (world.hub.hasWork) world.hub.catchUp(10);
+  } while (world.stream.stream.isPaused);
+  assert.equal(received(world, 0, 19), COUNT);
+  assert.ok(world.history.rowsRead - before < 5 * COUNT, `${world.history.rowsRead - before} rows`);
+});
+
+test('C17 a watcher does not wait for a reading that the others of its stream have left', () => {
+  const world = worldWithKeys([FULL, FULL]);
+  const [left] = world.streams.map((stream) => stream.create(watch('key', ALL))!);
+  world.change(...changes(undefined));
+  const later = world.stream.create(watch('other', { to: 'p' }))!;
+  world.change(...changes('new', 'other'));
+  for (let turn = 0; turn < 6; turn++) world.hub.catchUp(10);
+  world.streams[1]!.stream.pause();
+  world.stream.cancel(left!);
+  while (world.hub.hasWork) world.hub.catchUp(10);
+  assert.equal(received(world, 0, later), COUNT);
+});
+
 test('C17 one reading serves a limited number of watchers, and the next one the rest', () => {
   const world = worldWithKeys([FULL], { watchersAReadingMax: 4 });
   for (let i = 0; i < 10; i++) world.stream.create(watch('key', ALL));
