@@ -65,17 +65,18 @@ test('AD5 a user that takes all it can leaves room for another, waits, and is th
   assert.equal(world.admission.figures.refusals.busy, 2);
 });
 
-test('AD5 a request waits on while the earlier ones of its user get their memory', async () => {
+test('AD5 a request waits longer while the queue moves, but less than a minute', async () => {
   const world = new SteppedAdmission(MEMORY);
-  const works = Array.from({ length: 8 }, () => world.begin('a'));
-  const reserved = works.map((work) => work.reserve(60 * 2 ** 20));
-  for (const [at, work] of works.entries()) {
-    await reserved[at];
+  const works = Array.from({ length: 12 }, () => world.begin('a'));
+  const reserved = Promise.allSettled(works.map((work) => work.reserve(60 * 2 ** 20)));
+  for (const [at, work] of works.slice(0, 7).entries()) {
+    assert.equal(world.admission.figures.refusals.busy, 0, `after ${at} requests`);
     world.pass(WAIT_MS_MAX * 0.75);
     work.end();
     world.turns(1);
   }
-  assert.equal(world.admission.figures.refusals.busy, 0);
+  assert.equal(world.admission.figures.waiting.memory, 0);
+  assert.equal((await reserved).at(-1)?.status, 'rejected');
 });
 
 test('an answer that could never fit is refused, with the remedy', () => {

@@ -5,7 +5,14 @@
  */
 import { assert } from '@synod/consensus';
 import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
-import { EXHAUSTING_SHARE, REVIEW_MS, SMALL_BYTES, STALL_MS_MAX, WAIT_MS_MAX } from './limits.ts';
+import {
+  EXHAUSTING_SHARE,
+  REVIEW_MS,
+  SMALL_BYTES,
+  STALL_MS_MAX,
+  WAIT_MS_MAX,
+  WHOLE_WAIT_MS_MAX,
+} from './limits.ts';
 
 /** The bytes of one request or answer. Only the budget writes them. */
 export interface ByteHolding {
@@ -20,12 +27,6 @@ export interface LimitedWait {
   readonly giveUp: () => void;
 }
 
-interface RoomWait extends LimitedWait {
-  readonly go: () => void;
-  /** Begins again whenever another holding of the owner gets its room. */
-  sinceMs: number;
-}
-
 export class ByteBudget {
   readonly bytesMax: number;
   /** Holdings that wait for their client to read or send. The holder adds and deletes its own. */
@@ -37,7 +38,9 @@ export class ByteBudget {
   /** Its bytes count neither for its owner nor in `sharedBytes`. */
   private overdrawn: ByteHolding | undefined;
   /** Oldest first. */
-  private readonly waiting = new Map<ByteHolding, RoomWait>();
+  private readonly waiting = new Map<ByteHolding, LimitedWait & { readonly go: () => void }>();
+  /** When a waiting holding last got its room. */
+  private grantedMs = Number.NEGATIVE_INFINITY;
   private isGranting = false;
   private timer: Timer | undefined;
 
@@ -131,15 +134,12 @@ export class ByteBudget {
     this.isGranting = true;
     this.clock.defer(() => {
       this.isGranting = false;
-      const served = new Set<string>();
       for (const [holding, { go }] of [...this.waiting]) {
         if (!this.waiting.has(holding) || !this.hasRoom(holding)) continue;
         this.waiting.delete(holding);
-        served.add(holding.owner);
+        this.grantedMs = this.clock.nowMs();
         go();
       }
-      const nowMs = this.clock.nowMs();
-      for (const wait of this.waiting.values()) if (served.has(wait.owner)) wait.sinceMs = nowMs;
     });
   }
 
@@ -160,7 +160,8 @@ export class ByteBudget {
         this.stalls.delete(stall)
       )
         stall.giveUp();
+    const patienceMs = nowMs - this.grantedMs < WAIT_MS_MAX ? WHOLE_WAIT_MS_MAX : WAIT_MS_MAX;
     for (const [holding, { sinceMs, giveUp }] of this.waiting)
-      if (nowMs - sinceMs >= WAIT_MS_MAX && this.waiting.delete(holding)) giveUp();
+      if (nowMs - sinceMs >= patienceMs && this.waiting.delete(holding)) giveUp();
   }
 }

@@ -37,8 +37,10 @@ export const ANSWER_BYTES_MAX = 2 ** 31;
 /** A request or an answer up to this size never waits for memory. The limit on connections bounds their sum. */
 export const SMALL_BYTES = 16 * 1024;
 
-/** A request is refused if its owner gets no memory for this long, or if it waits this long for its client's earlier requests. */
+/** A request that has waited this long for memory, or for the same client's earlier requests, is refused. */
 export const WAIT_MS_MAX = 10_000;
+/** While the queue for memory moves, a request waits this long. An HTTP connection would be closed after a minute of silence. */
+export const WHOLE_WAIT_MS_MAX = 50_000;
 /** While others wait for memory, a client that has neither read nor sent for this long loses its request. */
 export const STALL_MS_MAX = 3_000;
 /** How often waiting requests are checked against these two limits. */
