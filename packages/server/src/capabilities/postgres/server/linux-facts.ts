@@ -6,6 +6,8 @@ import { basename } from 'node:path';
 import type { SystemAccount } from './programs.ts';
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
+/** The postmaster has the program's path, and its children have titles such as `postgres: checkpointer`. */
+const SERVER_TITLE = /^([^\0]*\/)?postgres[:\0]/;
 
 const read = (path: string): Promise<string> => readFile(`/proc/${path}`, 'utf8').catch(() => '');
 
@@ -14,7 +16,7 @@ export async function serverProcessesIn(data: string): Promise<number[]> {
   const found: number[] = [];
   for (const id of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
     const directory = await readlink(`/proc/${id}/cwd`).catch(() => '');
-    if (directory === data && (await read(`${id}/comm`)).includes('postgres')) found.push(Number(id));
+    if (directory === data && SERVER_TITLE.test(await read(`${id}/cmdline`))) found.push(Number(id));
   }
   return found;
 }

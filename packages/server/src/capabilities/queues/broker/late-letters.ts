@@ -29,7 +29,7 @@ export class LateLetters {
       if (count > 0)
         yield warning(
           `Messages have waited in ${nameOf(this.group)} for ${nameOf(target)} for more than ${LATE_SAMPLES} s: ${count} of them. None is lost.`,
-          `If ${nameOf(target)} is down or full, mend that first. Otherwise publish more slowly, or create the topic and its queues with the same tag synod:group.`,
+          `If ${nameOf(target)} is down or full, repair it first. Otherwise send more slowly. A topic and queues that are created with the same tag synod:group need no such transfer.`,
         );
     }
   }
