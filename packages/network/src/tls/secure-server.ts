@@ -2,6 +2,7 @@
  * A TLS port: hands over sockets after the handshake, if the client's certificate is valid or none is required.
  * Closes the others and reports why. Knows nothing of what travels inside.
  */
+import assert from 'node:assert';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { constants } from 'node:crypto';
 import type { Server, Socket } from 'node:net';
@@ -77,7 +78,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   const inTurn = pace(HELLOS_A_TURN, whileAccepting());
   const limitWrites = writeLimiter();
   /** Node does not tell which raw socket a TLS socket uses. Its events run in the async context of the raw socket. */
-  const below = new AsyncLocalStorage<Handshake>();
+  const below = new AsyncLocalStorage<{ handshake: Handshake | undefined }>();
   const { server, renewContext } = renewableServer(options, files);
   // Node's own listener starts the handshake, after we have refreshed the certificate.
   const handshakes = server.listeners('connection');
@@ -101,7 +102,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
         inTurn(socket, () => {
           if (socket.destroyed) return;
           for (const begin of handshakes)
-            below.run({ raw: socket, freePlace, notice }, () => begin.call(server, socket));
+            below.run({ handshake: { raw: socket, freePlace, notice } }, () => begin.call(server, socket));
         }),
       );
     });
@@ -120,10 +121,11 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
     socket.on('error', () => {}).destroy();
   };
   const handOver = (socket: TLSSocket): void => {
-    const connection = below.getStore();
-    if (connection === undefined)
-      throw new Error('a handshake must end in the context of its own connection');
-    const { raw, freePlace } = connection;
+    const context = below.getStore();
+    assert(context?.handshake, 'a handshake must end in the context of its own connection');
+    const { raw, freePlace } = context.handshake;
+    // All that the connection begins inherits this context, and may outlive the server.
+    context.handshake = undefined;
     pending.delete(raw);
     freePlace();
     limitWrites(socket);
@@ -133,7 +135,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   server.on('secureConnection', (socket) => {
     const refusal = config.requiresCertificate ? refusalOf(socket, config, files) : undefined;
     if (refusal !== undefined) refuse(socket, refusal);
-    else if (!files.admits(socket, socket.getPeerX509Certificate(), below.getStore()?.notice))
+    else if (!files.admits(socket, socket.getPeerX509Certificate(), below.getStore()?.handshake?.notice))
       refuse(socket, DISTRUSTED);
     else if (!config.requiresCertificate || !config.checksAddress) handOver(socket);
     else

@@ -28,7 +28,15 @@ export function emptyRegistry(): Registry {
   return new RegistryOfPrometheus();
 }
 
+/** The library never ends its observer of collections. So a member's own registry would keep that member alive after its stop. */
+let ofProcess: Registry | undefined;
+
 export function newRegistry(): Registry {
+  ofProcess ??= processRegistry();
+  return RegistryOfPrometheus.merge([ofProcess]);
+}
+
+function processRegistry(): Registry {
   const require = createRequire(import.meta.url);
   const registry = emptyRegistry();
   for (const name of PROCESS_METRICS) {

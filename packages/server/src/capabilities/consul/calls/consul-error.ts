@@ -1,7 +1,8 @@
 /** What a handler throws to refuse a request: the status and the text that Consul sends. Clients recognize some of the texts. */
 import type { ServiceErrorCode } from '@synod/coordination/service/service-api.ts';
+import { StacklessError } from '../../../base/runtime/stackless-error.ts';
 
-export class ConsulError extends Error {
+export class ConsulError extends StacklessError {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
 

@@ -8,6 +8,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
+import { StacklessError } from '../../../base/runtime/stackless-error.ts';
 import type { CopyPurpose } from '../log/archive-trimming.ts';
 import { type DatabaseFacts, databaseOf, foundedDatabase, lastTimeline } from '../log/log-state.ts';
 import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
@@ -54,7 +55,7 @@ const FAILURES_BEFORE_REBUILD = 3;
 /** WAL in the archive still has to reach a standby's own WAL, and its tables. */
 const REPLAY_AMPLIFICATION = 2;
 
-const UPGRADED = new Error('the database was upgraded');
+const UPGRADED = new StacklessError('the database was upgraded');
 
 const INTERRUPTIONS = {
   crashed: 'a process of PostgreSQL has crashed or was killed. Its log says which',

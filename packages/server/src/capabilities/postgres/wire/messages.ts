@@ -1,4 +1,5 @@
 /** Messages of PostgreSQL's protocol, version 3: a type byte, a length that counts itself, and a body. */
+import { StacklessError } from '../../../base/runtime/stackless-error.ts';
 
 export interface WireMessage {
   readonly type: string;
@@ -65,7 +66,7 @@ export const SQL_STATE = {
 } as const;
 
 /** An error with an SQLSTATE, from PostgreSQL or for a client. */
-export class SqlFailure extends Error {
+export class SqlFailure extends StacklessError {
   readonly code: string;
 
   constructor(code: string, text: string) {

@@ -2,6 +2,7 @@
  * The errors of the API, each with its HTTP status, its code in the XML form, and its type in JSON. The common ones also
  * have the texts of AWS, because many share a code and programs tell them apart by their text.
  */
+import { StacklessError } from '../../../base/runtime/stackless-error.ts';
 
 interface ErrorForm {
   readonly status: number;
@@ -58,7 +59,7 @@ export type SqsErrorName = keyof typeof ERRORS;
 /** A message repeats no more of a client's value. */
 const SHOWN_LENGTH_MAX = 200;
 
-export class SqsError extends Error {
+export class SqsError extends StacklessError {
   override readonly name: SqsErrorName;
   readonly status: number;
   readonly code: string;
