@@ -29,7 +29,7 @@ export class LateLetters {
       if (count > 0)
         yield warning(
           `Messages have waited in ${nameOf(this.group)} for ${nameOf(target)} for more than ${LATE_SAMPLES} s: ${count} of them. None is lost.`,
-          `If ${nameOf(target)} is down or full, repair it first. Otherwise send more slowly. A topic and queues that are created with the same tag synod:group need no such transfer.`,
+          `If ${nameOf(target)} is down or full, repair it or make room in it. Otherwise send more slowly until they have arrived.`,
         );
     }
   }
