@@ -23,6 +23,7 @@ export const ANSWER_BYTES_A_REQUEST = 4_096;
 
 /** What one connection has used. Only FairTurns writes it. */
 export class TurnShare {
+  readonly id = Symbol();
   /** In the current turn. */
   requests = 0;
   requestsMax = TURN_REQUESTS_MAX;
@@ -51,7 +52,8 @@ export class FairTurns {
   private lastTurnEndedMs = 0;
   /** When a connection that is not greedy last had a request. */
   private modestSeenMs = Number.NEGATIVE_INFINITY;
-  private lastModest: TurnShare | undefined;
+  /** Only its id, because a share keeps its connection and its server alive. */
+  private lastModest: symbol | undefined;
 
   constructor(clock: Pick<TimerClock, 'nowMs' | 'defer'>) {
     this.clock = clock;
@@ -66,7 +68,7 @@ export class FairTurns {
 
   /** Whether another connection, which is not greedy, has had a request lately. */
   hasRivals(share: TurnShare): boolean {
-    return this.lastModest !== share && this.lastTurnEndedMs - this.modestSeenMs < REMEMBERED_MS;
+    return this.lastModest !== share.id && this.lastTurnEndedMs - this.modestSeenMs < REMEMBERED_MS;
   }
 
   private readonly endTurn = (): void => {
@@ -79,7 +81,7 @@ export class FairTurns {
       else if (share.isCrowdedOut) this.crowdedOut.add(share);
       else if (nowMs >= share.greedyUntilMs) {
         share.requestsMax = TURN_REQUESTS_MAX;
-        this.lastModest = share;
+        this.lastModest = share.id;
         this.modestSeenMs = nowMs;
       }
       share.requests = 0;

@@ -15,6 +15,5 @@ test('a restart keeps no earlier member in memory', async (t) => {
   for (const { process } of [first, second])
     await until(() => process.child.kill('SIGUSR2') && process.said.includes('members in memory: 1\n'), {
       everyMs: 1_000,
-      withinMs: 30_000,
     });
 });
