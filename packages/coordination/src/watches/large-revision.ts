@@ -161,7 +161,7 @@ export class LargeRevision {
     return bytes;
   }
 
-  /** Past the limit, only audiences with few events keep them. All of those together take no more than the limit again. */
+  /** Past the limit, an audience keeps its events only if they are few. So the total stays below twice the limit. */
   private hold(audience: Audience, event: WatchEvent): void {
     const { bytesHeldMax, watchersAReadingMax } = this.limits;
     audience.events?.push(event);

@@ -59,7 +59,7 @@ export class StoredEvents implements WatchEvents {
   }
 }
 
-/** Whether a compaction since the earlier one may have removed changes of the revision, or their previous records. */
+/** Whether a new compaction has reached the revision. @param earlier the compact revision when the reading began */
 export function isCompactedSince(history: WatchHistory, earlier: Revision, revision: Revision): boolean {
   return history.compactRevision !== earlier && history.compactRevision >= revision;
 }

@@ -406,6 +406,7 @@ export class WatchHub {
     this.delayed.delete(watcher);
     if (watcher.audience === undefined) return;
     this.large?.leave(watcher);
+    // The stream's other watchers may have waited for this watcher in `meetLarge`.
     if (!watcher.stream.isPaused && watcher.stream.behind.size > 0) this.ready.add(watcher.stream);
     if (this.large?.isEmpty) this.dissolveLarge();
   }

@@ -124,7 +124,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
     const context = below.getStore();
     assert(context?.handshake, 'a handshake must end in the context of its own connection');
     const { raw, freePlace } = context.handshake;
-    // All that the connection begins inherits this context, and may outlive the server.
+    // Timers that the connection starts inherit this context, and would keep a closed server in memory.
     context.handshake = undefined;
     pending.delete(raw);
     freePlace();

@@ -1,6 +1,6 @@
 /**
- * For errors that are answers, and often constants. A stack keeps the objects of all callers alive. In a constant, those can be a
- * member that has since stopped.
+ * For errors that clients get as answers. Many of them are constants. A stack keeps the objects of its callers alive, so a
+ * constant with a stack could keep a stopped member in memory.
  */
 export class StacklessError extends Error {
   constructor(message: string) {

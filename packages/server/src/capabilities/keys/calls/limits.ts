@@ -21,7 +21,7 @@ export const PROGRESS_INTERVAL_MS = 600_000;
 export const WATCH_EVENTS_AT_ONCE_MAX = 1_000;
 export const WATCH_BYTES_AT_ONCE_MAX = 1024 * 1024;
 
-/** One such piece: its events, and the bytes written besides one event. */
+/** The most events in one piece, and the bytes after which a piece ends. */
 export const WATCH_PIECE_EVENTS_MAX = 1_000;
 export const WATCH_PIECE_BYTES_MAX = 64 * 1024;
 
