@@ -1,5 +1,6 @@
 /** What counts as stored data, among the memory of a process. */
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
@@ -17,4 +18,22 @@ test("AD8 the buffers of the file store's transfers are no stored data", async (
   assert.ok((await memoryUse()).liveBytes > BYTES);
   streamingThreads.add(thread);
   assert.ok((await memoryUse()).liveBytes < BYTES);
+});
+
+test('AD8 a collection marks in steps, forgets dead buffers, and prints nothing', () => {
+  const program = `
+    const { collectGarbage, memoryUse } = await import('${import.meta.resolve('../../src/base/runtime/memory-use.ts')}');
+    globalThis.buffer = new ArrayBuffer(${BYTES});
+    await collectGarbage();
+    globalThis.buffer = undefined;
+    await collectGarbage();
+    process.exitCode = Number((await memoryUse()).liveBytes > ${BYTES});`;
+  const { status, stdout, stderr } = spawnSync(
+    process.execPath,
+    ['--trace-gc', '--input-type=module', '-e', program],
+    { encoding: 'utf8' },
+  );
+  assert.deepEqual({ status, stderr }, { status: 0, stderr: '' });
+  const collections = stdout.split('\n').filter((line) => line.includes('Mark-Compact'));
+  assert.ok(collections.filter((line) => line.includes('since start of marking')).length >= 4, stdout);
 });

@@ -1,6 +1,7 @@
 /** What this process takes of the memory, with all its threads. Mapped files do not count, because the system can drop their pages. */
 import { readFileSync } from 'node:fs';
 import { getHeapStatistics, type HeapInfo } from 'node:v8';
+import { measureMemory } from 'node:vm';
 import type { Worker } from 'node:worker_threads';
 
 export interface MemoryUse {
@@ -39,11 +40,24 @@ async function heapOf(thread: Worker): Promise<HeapInfo> {
   return streamingThreads.has(thread) ? { ...heap, external_memory: 0 } : heap;
 }
 
-/** Holds the thread for as long as a full collection takes. */
+/**
+ * Marks in steps, between the thread's other work. The inspector's collection would hold the thread, for over a second with a heap
+ * of 700 MiB. V8 counts dead buffers until the collection after the one that freed them, so there are two.
+ */
 export async function collectGarbage(): Promise<void> {
-  const session = new (await import('node:inspector/promises')).Session();
-  session.connect();
-  await session.post('HeapProfiler.collectGarbage').finally(() => session.disconnect());
+  await collectInSteps();
+  await collectInSteps();
+}
+
+/** No stable function of Node starts such a collection. The warning about this function would tell an operator nothing. */
+function collectInSteps(): Promise<unknown> {
+  const { emitWarning } = process;
+  process.emitWarning = () => {};
+  try {
+    return measureMemory({ execution: 'eager' });
+  } finally {
+    process.emitWarning = emitWarning;
+  }
 }
 
 function privateBytes(): number {
