@@ -1,9 +1,12 @@
 /** The buffers of uploads follow the memory limit. */
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { Writable } from 'node:stream';
 import { test } from 'node:test';
 import { blobNamed } from '@synod/coordination/files/blobs/blob-format.ts';
+import { writeFrame } from '../../../src/capabilities/files/core/blob-frames.ts';
 import { TestCluster } from '../../member/test-cluster.ts';
 import { DoorClient } from './door-client.ts';
 import { SETTINGS, untilOutcome } from './served-doors.ts';
@@ -30,3 +33,19 @@ for (const [threadMebibytes, blobs] of [
     assert.ok(blobs === 'one blob' ? length === 1 : length > 1, `${length} blobs`);
     assert.ok((await s3.ok('GET /bucket/file')).bytes.equals(body));
   });
+
+test('a stream to another member is given one block of a blob at a time', async () => {
+  const bytes = randomBytes(8 * MIB);
+  const chunks: Uint8Array[] = [];
+  let queuedBytesMax = 0;
+  const stream = new Writable({
+    write(chunk, _, done) {
+      chunks.push(chunk);
+      queuedBytesMax = Math.max(queuedBytesMax, this.writableLength);
+      setImmediate(done);
+    },
+  });
+  await writeFrame(stream, { kind: 'store', numbers: [], bytes });
+  assert.ok(Buffer.concat(chunks.slice(1)).equals(bytes));
+  assert.ok(queuedBytesMax < MIB + 100, `${queuedBytesMax} bytes`);
+});

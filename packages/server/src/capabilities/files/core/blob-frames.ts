@@ -1,5 +1,6 @@
 /** Requests and answers about blobs as frames on a stream between members: a head of fixed size, then bytes. */
 import type { Socket } from 'node:net';
+import { CHECKSUM_BYTES } from '@synod/coordination/files/blobs/blob-format.ts';
 import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
 import { freeBytesNow } from './thread-calls.ts';
 
@@ -9,6 +10,8 @@ const NUMBERS = 4;
 /** The kind, the length of the bytes, and the numbers. */
 const HEAD_BYTES = 1 + 4 + 8 * NUMBERS;
 const FRAME_BYTES_MAX = 2 * BLOB_TUNING.blobBytes;
+/** A TLS socket encrypts all that it is given at once, and keeps that buffer. So it is given one block at a time. */
+const PIECE_BYTES = CHECKSUM_BYTES + BLOB_TUNING.blockBytes;
 
 export interface BlobFrame {
   readonly kind: (typeof KINDS)[number];
@@ -19,15 +22,22 @@ export interface BlobFrame {
 }
 
 /** Resolves when the stream no longer needs the bytes. */
-export function writeFrame(stream: Socket, { kind, numbers, bytes }: BlobFrame): Promise<unknown> {
+export async function writeFrame(stream: Socket, { kind, numbers, bytes }: BlobFrame): Promise<void> {
   const head = Buffer.alloc(HEAD_BYTES);
   head.writeUInt8(KINDS.indexOf(kind), 0);
   head.writeUInt32BE(bytes?.length ?? 0, 1);
   for (const [at, number] of numbers.entries()) head.writeBigUInt64BE(BigInt(number), 5 + 8 * at);
+  await write(stream, head, bytes?.subarray(0, PIECE_BYTES));
+  if (bytes === undefined) return;
+  for (let at = PIECE_BYTES; at < bytes.length && !stream.destroyed; at += PIECE_BYTES)
+    await write(stream, bytes.subarray(at, at + PIECE_BYTES));
+}
+
+function write(stream: Socket, first: Uint8Array, second?: Uint8Array): Promise<unknown> {
   return new Promise((resolve) => {
     stream.cork();
-    if (bytes !== undefined) stream.write(head);
-    stream.write(bytes ?? head, resolve);
+    if (second !== undefined) stream.write(first);
+    stream.write(second ?? first, resolve);
     stream.uncork();
   });
 }
