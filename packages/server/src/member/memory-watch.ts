@@ -26,6 +26,9 @@ const COLLECTION_SHARE = 0.05;
 /** A member that takes no writes adds too little for that. Its pauses between collections double, up to this. */
 const COLLECTION_MS = 30_000;
 
+const HOW_TO_RETURN_MEMORY =
+  'Restart the member, because its processes keep the memory of deleted data and of earlier peaks. Or give it more memory and a higher `--memory-limit`.';
+
 export interface MemoryWatchParts {
   readonly limitBytes: number;
   /** One for each process of the member. */
@@ -89,6 +92,8 @@ export class MemoryWatch {
   findings(): HealthFinding[] {
     if (this.isFull)
       return [failure(`The memory is full, so writes are refused: ${this.figures}.`, HOW_TO_FREE_MEMORY)];
+    if (this.privateBytes > this.parts.limitBytes)
+      return [warning(`The member is above its memory limit: ${this.figures}.`, HOW_TO_RETURN_MEMORY)];
     return this.share < WARNING_SHARE
       ? []
       : [warning(`The memory is nearly full: ${this.figures}.`, HOW_TO_FREE_MEMORY)];

@@ -77,6 +77,12 @@ test('the garbage of a load that has ended leaves no warning', async () => {
   assert.equal(await after(6, { liveBytes: 200, garbage: 300, held: 0 }), 'fine');
 });
 
+test('freed memory that takes the member above its limit is a warning, and stops no write', async () => {
+  const { watch, after } = watched();
+  assert.equal(await after(9, { privateBytes: 1_000, liveBytes: 100 }), 'warning');
+  assert.match(JSON.stringify(watch.findings()), /above its memory limit.*Restart the member/);
+});
+
 test('data that fills the memory just after a collection is noticed at once', async () => {
   const { after } = watched();
   assert.equal(await after(6, { privateBytes: 750, liveBytes: 400, garbage: 200 }), 'warning');
