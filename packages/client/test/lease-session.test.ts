@@ -15,7 +15,7 @@ test('renewals do not keep their earlier answers in memory', async () => {
   const renewals = leaseRenewals(client as never, '1' as never);
   const first = await renewals.next().then(({ value }) => new WeakRef(value));
   for (let count = 0; count < 3; count++) await renewals.next();
-  await collectGarbage();
+  await collectGarbage('thorough');
   assert.equal(first.deref(), undefined);
   await renewals.return(undefined);
 });

@@ -6,7 +6,7 @@
 import { bytesText } from '@synod/dashboard/text/quantities.ts';
 import type { Log } from '../base/log/log.ts';
 import type { MetricFamilies } from '../base/metrics/families.ts';
-import type { MemoryUse } from '../base/runtime/memory-use.ts';
+import type { Collection, MemoryUse } from '../base/runtime/memory-use.ts';
 import { failure, type HealthFinding, warning } from '../host/health.ts';
 import { HOW_TO_FREE_MEMORY } from '../services/health/log-words.ts';
 
@@ -16,7 +16,7 @@ const FREE_SHARE = 0.75;
 const FULL_SHARE = 0.8;
 /** Memory counts only as far as this part of it is objects and buffers. The allocator can use the rest again. */
 const LIVE_PART = 0.6;
-/** The next sample comes before data that arrives at this rate could fill the memory, and at least once in the interval. */
+/** The next sample comes before data that arrives at this rate could reach the warning, and at least once in the interval. */
 const FILLING_BYTES_A_MS = 512 * 1024;
 const SAMPLE_MS = 1_000;
 /** The warning and the metric show the least sample of this time. So they leave out garbage and short peaks. */
@@ -35,7 +35,7 @@ export interface MemoryWatchParts {
   readonly measure: () => Promise<readonly MemoryUse[]>;
   /** Of requests and answers under way. */
   readonly heldBytes: () => number;
-  readonly collectGarbage: () => Promise<void>;
+  readonly collectGarbage: (collection: Collection) => Promise<void>;
   readonly log: Pick<Log, 'info' | 'warn'>;
 }
 
@@ -43,6 +43,8 @@ interface Sample {
   readonly atMs: number;
   /** Of the limit, what may be stored data. Garbage is part of it. */
   readonly share: number;
+  /** The same with the requests and answers under way. */
+  readonly busyShare: number;
   /** Of the limit, the objects and buffers. */
   readonly liveShare: number;
 }
@@ -74,18 +76,18 @@ export class MemoryWatch {
     const threshold = this.isFull ? FREE_SHARE : FULL_SHARE;
     let sample = await this.sample(nowMs);
     const hasGrown = !this.isFull && sample.liveShare >= this.collectedShare + COLLECTION_SHARE;
-    if (sample.share < threshold) this.judge(false, nowMs);
-    else if (hasGrown || nowMs >= this.nextCollectionMs) {
-      await this.parts.collectGarbage().catch(() => {});
-      this.samples = [];
-      sample = await this.sample(nowMs);
+    const isDue = sample.share >= threshold && nowMs >= this.nextCollectionMs;
+    // Under a stream of large buffers, V8's own collections come too late for the limit.
+    if (isDue || (hasGrown && sample.busyShare >= WARNING_SHARE)) {
+      sample = await this.sampleAfter('gentle', nowMs);
+      if (sample.share >= threshold) sample = await this.sampleAfter('thorough', nowMs);
       this.collectedShare = sample.liveShare;
       this.judge(sample.share >= threshold, nowMs);
       const pauseMs = this.isFull ? Math.min(nowMs - this.changedMs + SAMPLE_MS, COLLECTION_MS) : REPORTED_MS;
       this.nextCollectionMs = nowMs + pauseMs;
-    }
+    } else if (sample.share < threshold) this.judge(false, nowMs);
     this.collectedShare = Math.min(this.collectedShare, sample.liveShare);
-    const fillingMs = ((FULL_SHARE - sample.share) * this.parts.limitBytes) / FILLING_BYTES_A_MS;
+    const fillingMs = ((WARNING_SHARE - sample.busyShare) * this.parts.limitBytes) / FILLING_BYTES_A_MS;
     this.nextSampleMs = nowMs + (this.isFull ? SAMPLE_MS : Math.min(fillingMs, SAMPLE_MS));
   }
 
@@ -124,15 +126,26 @@ export class MemoryWatch {
     return `${figures}, but its heap is near the limit that NODE_OPTIONS=--max-old-space-size=MIB sets`;
   }
 
+  private async sampleAfter(collection: Collection, atMs: number): Promise<Sample> {
+    await this.parts.collectGarbage(collection).catch(() => {});
+    this.samples = [];
+    return await this.sample(atMs);
+  }
+
   private async sample(atMs: number): Promise<Sample> {
     const { measure, heldBytes, limitBytes } = this.parts;
     const uses = await measure();
     const sum = (field: keyof MemoryUse): number => uses.reduce((total, use) => total + use[field], 0);
     this.privateBytes = sum('privateBytes');
-    const storedBytes = Math.min(this.privateBytes, sum('liveBytes') / LIVE_PART) - heldBytes();
+    const usedBytes = Math.min(this.privateBytes, sum('liveBytes') / LIVE_PART);
     const shareOf = (bytes: number): number =>
       Math.max(bytes / limitBytes, ...uses.map(({ heapShare }) => heapShare));
-    const sample = { atMs, share: shareOf(storedBytes), liveShare: shareOf(sum('liveBytes')) };
+    const sample = {
+      atMs,
+      share: shareOf(usedBytes - heldBytes()),
+      busyShare: shareOf(usedBytes),
+      liveShare: shareOf(sum('liveBytes')),
+    };
     this.samples = [...this.samples.filter((earlier) => earlier.atMs > atMs - REPORTED_MS), sample];
     return sample;
   }

@@ -255,8 +255,8 @@ export class ServingMember {
       limitBytes: memoryLimitOf(config),
       measure: async () => [await memoryUse(), ...((await this.workers?.memoryUses()) ?? [])],
       heldBytes: () => this.host.admission.clientBytes,
-      collectGarbage: async () =>
-        void (await Promise.all([this.workers?.collectGarbage(), collectGarbage()])),
+      collectGarbage: async (collection) =>
+        void (await Promise.all([this.workers?.collectGarbage(collection), collectGarbage(collection)])),
       log,
     });
     watch.addMetrics(metrics.families);

@@ -20,13 +20,13 @@ test("AD8 the buffers of the file store's transfers are no stored data", async (
   assert.ok((await memoryUse()).liveBytes < BYTES);
 });
 
-test('AD8 a collection marks in steps, forgets dead buffers, and prints nothing', () => {
+test('AD8 a gentle collection marks in steps, forgets dead buffers, and prints nothing', () => {
   const program = `
     const { collectGarbage, memoryUse } = await import('${import.meta.resolve('../../src/base/runtime/memory-use.ts')}');
     globalThis.buffer = new ArrayBuffer(${BYTES});
-    await collectGarbage();
+    await collectGarbage('gentle');
     globalThis.buffer = undefined;
-    await collectGarbage();
+    await collectGarbage('gentle');
     process.exitCode = Number((await memoryUse()).liveBytes > ${BYTES});`;
   const { status, stdout, stderr } = spawnSync(
     process.execPath,

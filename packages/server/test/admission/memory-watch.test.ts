@@ -11,7 +11,9 @@ function watched() {
     held: 0,
     garbage: 0,
     nowMs: 0,
-    collections: 0,
+    /** What a gentle collection leaves. */
+    floating: 0,
+    collections: { gentle: 0, thorough: 0 },
   };
   const watch = new MemoryWatch({
     limitBytes: 1_000,
@@ -21,9 +23,9 @@ function watched() {
       { privateBytes: 100, liveBytes: 50, heapShare: 0 },
     ],
     heldBytes: () => world.held,
-    collectGarbage: async () => {
-      world.garbage = 0;
-      world.collections++;
+    collectGarbage: async (collection) => {
+      world.garbage = collection === 'gentle' ? world.floating : 0;
+      world.collections[collection]++;
     },
     log: { info() {}, warn() {} },
   });
@@ -66,9 +68,20 @@ test('a member near its limit forces few collections, whether it is full or not'
   const { after, world } = watched();
   await after(1, { privateBytes: 750, liveBytes: 420, garbage: 20 });
   assert.equal(await after(20, { garbage: 20 }), 'warning');
-  assert.equal(world.collections, 2);
+  assert.deepEqual(world.collections, { gentle: 2, thorough: 0 });
   assert.equal(await after(120, { liveBytes: 600 }), 'failure');
-  assert.equal(world.collections, 10);
+  assert.deepEqual(world.collections, { gentle: 10, thorough: 8 });
+});
+
+test('the garbage of large answers is collected long before the limit, without holding the thread', async () => {
+  const { after, world } = watched();
+  await after(1, { privateBytes: 600, liveBytes: 300, held: 100, garbage: 200 });
+  assert.deepEqual(world.collections, { gentle: 1, thorough: 0 });
+});
+
+test('garbage that a gentle collection leaves raises no alarm', async () => {
+  const { after } = watched();
+  assert.equal(await after(1, { privateBytes: 800, liveBytes: 250, garbage: 400, floating: 300 }), 'fine');
 });
 
 test('the garbage of a load that has ended leaves no warning', async () => {

@@ -14,6 +14,6 @@ test('an answer does not stay in memory until its question would have timed out'
   calls.serve(PIECE, () => ({}));
   const answer = await calls.ask(SELF, PIECE, null).then((piece) => new WeakRef(piece));
   await nextTurn();
-  await collectGarbage();
+  await collectGarbage('thorough');
   assert.equal(answer.deref(), undefined);
 });

@@ -41,12 +41,21 @@ async function heapOf(thread: Worker): Promise<HeapInfo> {
 }
 
 /**
- * Marks in steps, between the thread's other work. The inspector's collection would hold the thread, for over a second with a heap
- * of 700 MiB. V8 counts dead buffers until the collection after the one that freed them, so there are two.
+ * A gentle collection marks in steps, between the thread's other work, and leaves the garbage that is made meanwhile. A thorough
+ * collection leaves none and shrinks the heap, but holds the thread for two or three full collections.
  */
-export async function collectGarbage(): Promise<void> {
-  await collectInSteps();
-  await collectInSteps();
+export type Collection = 'gentle' | 'thorough';
+
+export async function collectGarbage(collection: Collection): Promise<void> {
+  if (collection === 'gentle') {
+    // V8 counts dead buffers until the collection after the one that freed them.
+    await collectInSteps();
+    await collectInSteps();
+    return;
+  }
+  const session = new (await import('node:inspector/promises')).Session();
+  session.connect();
+  await session.post('HeapProfiler.collectGarbage').finally(() => session.disconnect());
 }
 
 /** No stable function of Node starts such a collection. The warning about this function would tell an operator nothing. */

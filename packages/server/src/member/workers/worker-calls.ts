@@ -34,7 +34,7 @@ import type { Audit } from '../../base/log/audit-entry.ts';
 import type { Log, LogFacts } from '../../base/log/log.ts';
 import type { Labels } from '../../base/metrics/distribution.ts';
 import type { CollectedFamily, WrittenFamily } from '../../base/metrics/families.ts';
-import type { MemoryUse } from '../../base/runtime/memory-use.ts';
+import type { Collection, MemoryUse } from '../../base/runtime/memory-use.ts';
 import type { CopyKeeper } from '../../engine/groups/member-groups.ts';
 import type { StreamVerdict } from '../../engine/transport/peer-streams.ts';
 import type { PartHead } from '../../host/contract/backup.ts';
@@ -136,7 +136,7 @@ export interface WorkerCalls extends Omit<CopyKeeper, 'copies' | 'refresh' | 'ke
   diskFigures(from: MemberId, bytes: Uint8Array): void;
   copies(): readonly CopyFacts[];
   memoryUse(): MemoryUse;
-  collectGarbage(): void;
+  collectGarbage(collection: Collection): void;
   question(name: string, input: unknown): unknown;
   /** `id` is for `hangUp`. */
   ownCall(id: number, call: Omit<OwnCall, 'client'>): object;

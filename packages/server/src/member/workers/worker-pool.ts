@@ -11,7 +11,7 @@ import {
 } from '@synod/consensus';
 import type { CopyFacts } from '@synod/coordination/control/copy-facts.ts';
 import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
-import type { MemoryUse } from '../../base/runtime/memory-use.ts';
+import type { Collection, MemoryUse } from '../../base/runtime/memory-use.ts';
 import type { LmdbBackend } from '../../engine/storage/lmdb-backend.ts';
 import type { RemoteNotices } from '../../engine/threads/call-channel.ts';
 import { alpnOf } from '../../engine/transport/peer-streams.ts';
@@ -211,9 +211,11 @@ export class WorkerPool implements Protocol {
   }
 
   /** Resolves when the workers that answer have done so. */
-  async collectGarbage(): Promise<void> {
+  async collectGarbage(collection: Collection): Promise<void> {
     await Promise.all(
-      this.workers.map(({ process }) => process.channel && inTime(process.channel.remote.collectGarbage())),
+      this.workers.map(
+        ({ process }) => process.channel && inTime(process.channel.remote.collectGarbage(collection)),
+      ),
     );
   }
 
