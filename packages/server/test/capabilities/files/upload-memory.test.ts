@@ -45,7 +45,7 @@ test('a stream to another member is given one block of a blob at a time', async 
       setImmediate(done);
     },
   });
-  await writeFrame(stream, { kind: 'store', numbers: [], bytes });
+  await writeFrame(stream as never, { kind: 'store', numbers: [], bytes });
   assert.ok(Buffer.concat(chunks.slice(1)).equals(bytes));
   assert.ok(queuedBytesMax < MIB + 100, `${queuedBytesMax} bytes`);
 });

@@ -13,9 +13,14 @@ import {
   type TransactionResult,
 } from '@synod/coordination';
 import fc from 'fast-check';
+import { EtcdContext } from '../../../src/capabilities/keys/calls/etcd-context.ts';
 import { jsonPieces, protobufToJson } from '../../../src/capabilities/keys/gateway/protobuf-to-json.ts';
 import { writeDeleteRangeBody } from '../../../src/capabilities/keys/messages/delete-range.ts';
-import { isLong, longResultParts } from '../../../src/capabilities/keys/messages/long-result.ts';
+import {
+  isLong,
+  longResultParts,
+  recordBytesOf,
+} from '../../../src/capabilities/keys/messages/long-result.ts';
 import { writeTransactionBody } from '../../../src/capabilities/keys/messages/transaction.ts';
 
 const PART_BYTES_MAX = 256 * 1024;
@@ -124,4 +129,44 @@ test('a long message becomes the same JSON in pieces as in one go', () => {
     { seed: 6, numRuns: 80 },
   );
   assert.ok(pieces > 50, `${pieces} pieces`);
+});
+
+/** A transaction that has read so many values of 1 MiB, one with each operation. */
+function largeReads(count: number): TransactionResult {
+  const record = {
+    ...fc.sample(
+      records.filter(({ length }) => length > 0),
+      1,
+    )[0]![0]!,
+    value: new Uint8Array(2 ** 20),
+  };
+  const range = { kind: 'range', revision: revision(2), records: [record], more: false, count: 1 } as const;
+  return { kind: 'transaction', revision: revision(2), succeeded: true, results: Array(count).fill(range) };
+}
+
+test('the encoding pauses between large values, and not after the last', () => {
+  for (const count of [1, 3])
+    assert.equal([...longResultParts(new ProtobufWriter(), largeReads(count))].length, count - 1);
+});
+
+test('AD5 a result counts while its encoding waits for a turn', () => {
+  const result = largeReads(2);
+  const writer = new ProtobufWriter();
+  const waiting: (() => void)[] = [];
+  let [held, sent] = [0, 0];
+  const work = { later: (job: () => void) => waiting.push(job), mayKeep: (bytes: number) => (held += bytes) };
+  const call = { respondInParts: ({ bytes }: { bytes: number }) => (sent = bytes) };
+  const context = { writer, writeHeader() {} };
+  const parts = longResultParts(writer, result);
+  EtcdContext.prototype.respondInSteps.call(
+    context,
+    call as never,
+    work as never,
+    2,
+    parts,
+    recordBytesOf(result),
+  );
+  assert.ok(held >= 2 * 2 ** 20 && sent === 0);
+  waiting.pop()!();
+  assert.equal(held, sent);
 });

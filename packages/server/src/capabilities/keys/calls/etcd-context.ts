@@ -176,13 +176,25 @@ export class EtcdContext {
       call.fail(error.kind === 'busy' ? STATUS.unavailable : STATUS.resourceExhausted, error.message);
   }
 
-  /** Responds with the header and the parts that `encoding` returns. Its result is in memory already, so it never waits for more. */
+  /**
+   * Responds with the header and the parts that `encoding` returns. Its result is in memory already, so it never waits for more.
+   * @param resultBytes count from now on, because the steps may wait long for their turns
+   */
   respondInSteps(
     call: UnaryCall,
     work: Work,
     revision: number,
     encoding: Generator<void, readonly Uint8Array[]>,
+    resultBytes = 0,
   ): void {
+    const mayKeep = (bytes: number): boolean => {
+      if (work.mayKeep(bytes)) return true;
+      call.fail(
+        STATUS.resourceExhausted,
+        `the request has taken effect at revision ${revision}, but its records cannot be sent: this client has too many unread answers. Send fewer requests at once`,
+      );
+      return false;
+    };
     const next = (): void => {
       const step = encoding.next();
       if (step.done !== true) {
@@ -192,14 +204,9 @@ export class EtcdContext {
       this.writeHeader(revision);
       const parts = [this.writer.finish(), ...step.value];
       const bytes = lengthOfAll(parts);
-      if (work.mayKeep(bytes)) call.respondInParts({ parts, bytes, isCutAtFields: false }, work);
-      else
-        call.fail(
-          STATUS.resourceExhausted,
-          `the request has taken effect at revision ${revision}, but its records cannot be sent: this client has too many unread answers. Send fewer requests at once`,
-        );
+      if (mayKeep(bytes - resultBytes)) call.respondInParts({ parts, bytes, isCutAtFields: false }, work);
     };
-    next();
+    if (mayKeep(resultBytes)) next();
   }
 }
 

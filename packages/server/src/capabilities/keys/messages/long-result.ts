@@ -38,6 +38,11 @@ export function isLong(result: TransactionOperationResult): boolean {
   return bytesLeft(result, PART_BYTES) < 0;
 }
 
+/** The size of the records of a result that has no encoded parts. */
+export function recordBytesOf(result: TransactionOperationResult): number {
+  return Number.MAX_SAFE_INTEGER - bytesLeft(result, Number.MAX_SAFE_INTEGER);
+}
+
 /** Subtracts the sizes of a result's records from `bytes`, and stops below 0. */
 function bytesLeft(result: TransactionOperationResult, bytes: number): number {
   if ('encoded' in result) return -1;
@@ -71,7 +76,7 @@ function recordsOf(result: Exclude<TransactionOperationResult, TransactionResult
 
 /**
  * Encodes everything after the header, as one message in parts. Yields when other requests may be served. The writer is empty
- * then.
+ * then. It does not yield after the last record, because the result and its parts would both wait in memory.
  */
 export function* longResultParts(
   writer: ProtobufWriter,
@@ -120,8 +125,14 @@ class Parts {
 function* writeTransaction(message: Parts, result: TransactionResult): Generator<undefined, void> {
   const { writer } = message;
   writer.boolField(RESPONSE_SUCCEEDED, result.succeeded);
+  let wasLong = false;
   for (const inner of result.results) {
-    if (isLong(inner)) {
+    if (wasLong || message.isFull) {
+      message.cut();
+      yield;
+    }
+    wasLong = isLong(inner);
+    if (wasLong) {
       message.cut();
       const operation = new Parts(writer);
       yield* writeOperation(operation, inner);
@@ -131,9 +142,6 @@ function* writeTransaction(message: Parts, result: TransactionResult): Generator
       writeOperationResult(writer, inner);
       writer.end(operation);
     }
-    if (!message.isFull) continue;
-    message.cut();
-    yield;
   }
 }
 
@@ -185,9 +193,10 @@ function* writeRecords(
   records: readonly KeyRecord[],
 ): Generator<undefined, void> {
   for (const record of records) {
+    if (message.isFull) {
+      message.cut();
+      yield;
+    }
     writeKeyValue(message.writer, field, record);
-    if (!message.isFull) continue;
-    message.cut();
-    yield;
   }
 }

@@ -33,7 +33,7 @@ import {
   deleteRangeCommandOf,
   writeDeleteRangeBody,
 } from '../messages/delete-range.ts';
-import { isLong, longResultParts } from '../messages/long-result.ts';
+import { isLong, longResultParts, recordBytesOf } from '../messages/long-result.ts';
 import { checkPut, decodePutRequest, putCommandOf, writePutBody } from '../messages/put.ts';
 import { checkRange, decodeRangeRequest, rangeQueryOf, writeRangeBody } from '../messages/range.ts';
 import {
@@ -307,7 +307,8 @@ class CommandAnswer implements Completion<CommandResult | ServiceFailure> {
       return;
     }
     if ((result.kind === 'deleteRange' || result.kind === 'transaction') && isLong(result)) {
-      context.respondInSteps(call, this.work, result.revision, longResultParts(writer, result));
+      const parts = longResultParts(writer, result);
+      context.respondInSteps(call, this.work, result.revision, parts, recordBytesOf(result));
       return;
     }
     context.writeHeader(result.revision);
