@@ -21,7 +21,7 @@ const FILLING_BYTES_A_MS = 512 * 1024;
 const SAMPLE_MS = 1_000;
 /** The warning and the metric show the least sample of this time. So they leave out garbage and short peaks. */
 const REPORTED_MS = 5_000;
-/** Only a collection tells garbage from data, and it costs processor time. So the next one waits until this share has been added. */
+/** Only a collection tells garbage from data, and it holds the thread. So the next one waits until this share has been added. */
 const COLLECTION_SHARE = 0.05;
 /** A member that takes no writes adds too little for that. Its pauses between collections double, up to this. */
 const COLLECTION_MS = 30_000;
@@ -79,7 +79,7 @@ export class MemoryWatch {
     const isDue = sample.share >= threshold && nowMs >= this.nextCollectionMs;
     // Under a stream of large buffers, V8's own collections come too late for the limit.
     if (isDue || (hasGrown && sample.busyShare >= WARNING_SHARE)) {
-      sample = await this.sampleAfter('gentle', nowMs);
+      sample = await this.sampleAfter('quick', nowMs);
       if (sample.share >= threshold) sample = await this.sampleAfter('thorough', nowMs);
       this.collectedShare = sample.liveShare;
       this.judge(sample.share >= threshold, nowMs);

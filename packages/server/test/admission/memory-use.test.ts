@@ -1,6 +1,6 @@
 /** What counts as stored data, among the memory of a process. */
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
@@ -20,20 +20,24 @@ test("AD8 the buffers of the file store's transfers are no stored data", async (
   assert.ok((await memoryUse()).liveBytes < BYTES);
 });
 
-test('AD8 a gentle collection marks in steps, forgets dead buffers, and prints nothing', () => {
+/** The full collections of a quick collection, in a process with a dead buffer and about so many MiB of objects. */
+function quickCollection(heapMebibytes: number): { fullCollections: number; countsBuffer: boolean } {
   const program = `
-    const { collectGarbage, memoryUse } = await import('${import.meta.resolve('../../src/base/runtime/memory-use.ts')}');
+    import { GCProfiler, getHeapStatistics } from 'node:v8';
+    import { collectGarbage } from '${import.meta.resolve('../../src/base/runtime/memory-use.ts')}';
+    globalThis.objects = Array.from({ length: ${heapMebibytes} }, () => Array(2 ** 17).fill(0.5));
     globalThis.buffer = new ArrayBuffer(${BYTES});
-    await collectGarbage('gentle');
+    await collectGarbage('thorough');
     globalThis.buffer = undefined;
-    await collectGarbage('gentle');
-    process.exitCode = Number((await memoryUse()).liveBytes > ${BYTES});`;
-  const { status, stdout, stderr } = spawnSync(
-    process.execPath,
-    ['--trace-gc', '--input-type=module', '-e', program],
-    { encoding: 'utf8' },
-  );
-  assert.deepEqual({ status, stderr }, { status: 0, stderr: '' });
-  const collections = stdout.split('\n').filter((line) => line.includes('Mark-Compact'));
-  assert.ok(collections.filter((line) => line.includes('since start of marking')).length >= 4, stdout);
+    const profiler = new GCProfiler();
+    profiler.start();
+    await collectGarbage('quick');
+    const fullCollections = profiler.stop().statistics.filter(({ gcType }) => gcType === 'MarkSweepCompact').length;
+    console.log(JSON.stringify({ fullCollections, countsBuffer: getHeapStatistics().external_memory > ${BYTES} }));`;
+  return JSON.parse(`${execFileSync(process.execPath, ['--input-type=module', '-e', program])}`);
+}
+
+test('AD8 a quick collection is one full collection that forgets dead buffers, or none for a large heap', () => {
+  assert.deepEqual(quickCollection(1), { fullCollections: 1, countsBuffer: false });
+  assert.deepEqual(quickCollection(140), { fullCollections: 0, countsBuffer: true });
 });

@@ -11,9 +11,9 @@ function watched() {
     held: 0,
     garbage: 0,
     nowMs: 0,
-    /** What a gentle collection leaves. */
+    /** What a quick collection leaves. */
     floating: 0,
-    collections: { gentle: 0, thorough: 0 },
+    collections: { quick: 0, thorough: 0 },
   };
   const watch = new MemoryWatch({
     limitBytes: 1_000,
@@ -24,7 +24,7 @@ function watched() {
     ],
     heldBytes: () => world.held,
     collectGarbage: async (collection) => {
-      world.garbage = collection === 'gentle' ? world.floating : 0;
+      world.garbage = collection === 'quick' ? world.floating : 0;
       world.collections[collection]++;
     },
     log: { info() {}, warn() {} },
@@ -68,18 +68,18 @@ test('a member near its limit forces few collections, whether it is full or not'
   const { after, world } = watched();
   await after(1, { privateBytes: 750, liveBytes: 420, garbage: 20 });
   assert.equal(await after(20, { garbage: 20 }), 'warning');
-  assert.deepEqual(world.collections, { gentle: 2, thorough: 0 });
+  assert.deepEqual(world.collections, { quick: 2, thorough: 0 });
   assert.equal(await after(120, { liveBytes: 600 }), 'failure');
-  assert.deepEqual(world.collections, { gentle: 10, thorough: 8 });
+  assert.deepEqual(world.collections, { quick: 10, thorough: 8 });
 });
 
-test('the garbage of large answers is collected long before the limit, without holding the thread', async () => {
+test('the garbage of large answers is collected long before the limit, and quickly', async () => {
   const { after, world } = watched();
   await after(1, { privateBytes: 600, liveBytes: 300, held: 100, garbage: 200 });
-  assert.deepEqual(world.collections, { gentle: 1, thorough: 0 });
+  assert.deepEqual(world.collections, { quick: 1, thorough: 0 });
 });
 
-test('garbage that a gentle collection leaves raises no alarm', async () => {
+test('garbage that a quick collection leaves raises no alarm', async () => {
   const { after } = watched();
   assert.equal(await after(1, { privateBytes: 800, liveBytes: 250, garbage: 400, floating: 300 }), 'fine');
 });

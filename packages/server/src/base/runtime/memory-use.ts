@@ -1,7 +1,7 @@
 /** What this process takes of the memory, with all its threads. Mapped files do not count, because the system can drop their pages. */
 import { readFileSync } from 'node:fs';
-import { getHeapStatistics, type HeapInfo } from 'node:v8';
-import { measureMemory } from 'node:vm';
+import { getHeapStatistics, type HeapInfo, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import type { Worker } from 'node:worker_threads';
 
 export interface MemoryUse {
@@ -41,32 +41,34 @@ async function heapOf(thread: Worker): Promise<HeapInfo> {
 }
 
 /**
- * A gentle collection marks in steps, between the thread's other work, and leaves the garbage that is made meanwhile. A thorough
- * collection leaves none and shrinks the heap, but holds the thread for two or three full collections.
+ * Both hold the thread. A quick collection is one full collection, and skips a large heap. A thorough collection is two or three, and
+ * shrinks the heap. A collection in steps would leave the garbage that is made meanwhile, which can be hundreds of megabytes.
  */
-export type Collection = 'gentle' | 'thorough';
+export type Collection = 'quick' | 'thorough';
+
+/** One full collection of a larger heap takes over 100 ms. */
+const QUICK_HEAP_BYTES_MAX = 128 * 2 ** 20;
+
+let collect: NodeJS.GCFunction | undefined;
 
 export async function collectGarbage(collection: Collection): Promise<void> {
-  if (collection === 'gentle') {
+  if (collection === 'thorough') {
+    const session = new (await import('node:inspector/promises')).Session();
+    session.connect();
+    await session.post('HeapProfiler.collectGarbage').finally(() => session.disconnect());
+  } else if (getHeapStatistics().used_heap_size <= QUICK_HEAP_BYTES_MAX) {
+    collect ??= globalThis.gc ?? exposedCollector();
+    collect();
     // V8 counts dead buffers until the collection after the one that freed them.
-    await collectInSteps();
-    await collectInSteps();
-    return;
+    collect({ type: 'minor' });
   }
-  const session = new (await import('node:inspector/promises')).Session();
-  session.connect();
-  await session.post('HeapProfiler.collectGarbage').finally(() => session.disconnect());
 }
 
-/** No stable function of Node starts such a collection. The warning about this function would tell an operator nothing. */
-function collectInSteps(): Promise<unknown> {
-  const { emitWarning } = process;
-  process.emitWarning = () => {};
-  try {
-    return measureMemory({ execution: 'eager' });
-  } finally {
-    process.emitWarning = emitWarning;
-  }
+function exposedCollector(): NodeJS.GCFunction {
+  setFlagsFromString('--expose-gc');
+  const collector = runInNewContext('gc');
+  setFlagsFromString('--no-expose-gc');
+  return collector;
 }
 
 function privateBytes(): number {
