@@ -46,7 +46,7 @@ async function heapOf(thread: Worker): Promise<HeapInfo> {
  */
 export type Collection = 'quick' | 'thorough';
 
-/** One full collection of a larger heap takes over 100 ms. */
+/** A full collection takes almost a millisecond for each MiB of the heap. */
 const QUICK_HEAP_BYTES_MAX = 128 * 2 ** 20;
 
 let collect: NodeJS.GCFunction | undefined;
