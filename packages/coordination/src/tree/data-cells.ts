@@ -15,7 +15,8 @@ const EMPTY = new Uint8Array(0);
 class CellsOfOneSize {
   private readonly cellBytes: number;
   private readonly cellsABlock: number;
-  private blocks: Uint8Array[] = [];
+  /** A block is dropped while none of its cells is in use. */
+  private blocks: ({ readonly bytes: Uint8Array; usedCells: number } | undefined)[] = [];
   private free: number[] = [];
   /** Cells that were ever used, from 0 on. */
   private used = 0;
@@ -27,18 +28,22 @@ class CellsOfOneSize {
 
   add(bytes: Uint8Array): number {
     const cell = this.free.pop() ?? this.used++;
-    const block = Math.floor(cell / this.cellsABlock);
-    if (block === this.blocks.length) this.blocks.push(new Uint8Array(BLOCK_BYTES));
-    this.blocks[block]!.set(bytes, (cell % this.cellsABlock) * this.cellBytes);
+    const at = Math.floor(cell / this.cellsABlock);
+    const block = this.blocks[at] ?? { bytes: new Uint8Array(BLOCK_BYTES), usedCells: 0 };
+    block.bytes.set(bytes, (cell % this.cellsABlock) * this.cellBytes);
+    block.usedCells++;
+    this.blocks[at] = block;
     return cell;
   }
 
   read(cell: number, length: number): Uint8Array {
     const start = (cell % this.cellsABlock) * this.cellBytes;
-    return this.blocks[Math.floor(cell / this.cellsABlock)]!.subarray(start, start + length);
+    return this.blocks[Math.floor(cell / this.cellsABlock)]!.bytes.subarray(start, start + length);
   }
 
   remove(cell: number): void {
+    const at = Math.floor(cell / this.cellsABlock);
+    if (--this.blocks[at]!.usedCells === 0) this.blocks[at] = undefined;
     this.free.push(cell);
     if (this.free.length < this.used) return;
     this.blocks = [];
