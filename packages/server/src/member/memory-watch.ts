@@ -75,20 +75,20 @@ export class MemoryWatch {
     this.nextSampleMs = Number.POSITIVE_INFINITY;
     const threshold = this.isFull ? FREE_SHARE : FULL_SHARE;
     let sample = await this.sample(nowMs);
-    const hasGrown = !this.isFull && sample.liveShare >= this.collectedShare + COLLECTION_SHARE;
+    const hasGrown = sample.liveShare >= this.collectedShare + COLLECTION_SHARE;
     const isDue = sample.share >= threshold && nowMs >= this.nextCollectionMs;
-    // Under a stream of large buffers, V8's own collections come too late for the limit.
-    if (isDue || (hasGrown && sample.busyShare >= WARNING_SHARE)) {
-      sample = await this.sampleAfter('quick', nowMs);
+    // Under a stream of large buffers, V8's own collections come too late for the limit. Reads and refused writes leave them too.
+    const collects = isDue || (hasGrown && sample.busyShare >= WARNING_SHARE);
+    if (collects) sample = await this.sampleAfter('quick', nowMs);
+    if (isDue || (collects && !this.isFull)) {
       if (sample.share >= threshold) sample = await this.sampleAfter('thorough', nowMs);
-      this.collectedShare = sample.liveShare;
       this.judge(sample.share >= threshold, nowMs);
       const pauseMs = this.isFull ? Math.min(nowMs - this.changedMs + SAMPLE_MS, COLLECTION_MS) : REPORTED_MS;
       this.nextCollectionMs = nowMs + pauseMs;
     } else if (sample.share < threshold) this.judge(false, nowMs);
-    this.collectedShare = Math.min(this.collectedShare, sample.liveShare);
+    if (collects || sample.liveShare < this.collectedShare) this.collectedShare = sample.liveShare;
     const fillingMs = ((WARNING_SHARE - sample.busyShare) * this.parts.limitBytes) / FILLING_BYTES_A_MS;
-    this.nextSampleMs = nowMs + (this.isFull ? SAMPLE_MS : Math.min(fillingMs, SAMPLE_MS));
+    this.nextSampleMs = nowMs + Math.min(fillingMs, SAMPLE_MS);
   }
 
   findings(): HealthFinding[] {
@@ -137,13 +137,14 @@ export class MemoryWatch {
     const uses = await measure();
     const sum = (field: keyof MemoryUse): number => uses.reduce((total, use) => total + use[field], 0);
     this.privateBytes = sum('privateBytes');
-    const usedBytes = Math.min(this.privateBytes, sum('liveBytes') / LIVE_PART);
+    const usedWithout = (bytes: number): number =>
+      Math.min(this.privateBytes - bytes, (sum('liveBytes') - bytes) / LIVE_PART);
     const shareOf = (bytes: number): number =>
       Math.max(bytes / limitBytes, ...uses.map(({ heapShare }) => heapShare));
     const sample = {
       atMs,
-      share: shareOf(usedBytes - heldBytes()),
-      busyShare: shareOf(usedBytes),
+      share: shareOf(usedWithout(heldBytes())),
+      busyShare: shareOf(usedWithout(0)),
       liveShare: shareOf(sum('liveBytes')),
     };
     this.samples = [...this.samples.filter((earlier) => earlier.atMs > atMs - REPORTED_MS), sample];

@@ -79,6 +79,23 @@ test('the garbage of large answers is collected long before the limit, and quick
   assert.deepEqual(world.collections, { quick: 1, thorough: 0 });
 });
 
+test('a full member still collects the garbage of reads and refused writes, at every sample', async () => {
+  const { watch, after, world } = watched();
+  assert.equal(await after(120, { privateBytes: 720, liveBytes: 600 }), 'failure');
+  const { quick, thorough } = world.collections;
+  for (const laterMs of [1_000, 1_100, 1_200]) {
+    world.garbage = 100;
+    await watch.tick(world.nowMs + laterMs);
+  }
+  assert.deepEqual(world.collections, { quick: quick + 3, thorough });
+  assert.ok(watch.isFull);
+});
+
+test('answers under way raise no alarm while the allocator keeps freed memory', async () => {
+  const { after } = watched();
+  assert.equal(await after(9, { privateBytes: 850, liveBytes: 520, held: 120 }), 'warning');
+});
+
 test('garbage that a quick collection leaves raises no alarm', async () => {
   const { after } = watched();
   assert.equal(await after(1, { privateBytes: 800, liveBytes: 250, garbage: 400, floating: 300 }), 'fine');
