@@ -83,7 +83,15 @@ export function failuresIn({ survey, without, ofCapabilities }: Supposition): Cl
 
 /** The rule for a member that autopilot or a new machine replaces (O10, MC6). The new member cures a lack of disks, and serves clients. */
 export function obstaclesToReplacement(supposed: Supposition): ClusterFailure[] {
-  return failuresIn(supposed).filter(({ kind }) => kind !== 'lackOfDisks' && kind !== 'onlyWitnesses');
+  return failuresIn(supposed).filter(
+    (failure) => failure.kind !== 'lackOfDisks' && failure.kind !== 'onlyWitnesses' && !isFullness(failure),
+  );
+}
+
+/** A full member still has its data and its vote. A larger machine may be the cure. */
+function isFullness(failure: ClusterFailure): boolean {
+  if (failure.kind === 'alarm') return failure.alarm.kind === 'noSpace';
+  return failure.kind === 'memberFails' && failure.finding.isLackOfMemory === true;
 }
 
 /** The rule for a restart with new settings (MC5). */

@@ -67,6 +67,8 @@ export interface OwnFinding {
   readonly isCaveat?: true;
   /** Writes lack a disk, and no data is missing. An empty member would cure it. */
   readonly isLackOfDisks?: true;
+  /** Writes lack memory, and no data is missing. */
+  readonly isLackOfMemory?: true;
 }
 
 /** Its message is for the operator who has asked. With the status `unavailable`, the caller tries again. */

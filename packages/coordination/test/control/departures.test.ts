@@ -16,10 +16,16 @@ const REMEDIES = { runs: '', isNeeded: () => '' };
 const NO_DISK = [{ severity: 'failure', isLackOfDisks: true }];
 
 /** m1 leads, m3 is down, and m4 is a spare. `findings` are those of a capability without m3. */
-function cluster({ findings = [] as object[], reaches = RUNNING, returnsAtLast = false }) {
+function cluster({
+  findings = [] as object[],
+  reaches = RUNNING,
+  returnsAtLast = false,
+  own = [] as object[],
+  alarms = [] as object[],
+}) {
   const seen = { nowMs: 0, deeds: 0, isBack: false };
   const membership = { voters: ['m1', 'm2', 'm3'], outgoingVoters: [], learners: ['m4'] };
-  const replicas = { 0: { leader: 'm1', isCurrent: true, membership } };
+  const replicas = { 0: { leader: 'm1', isCurrent: true, membership, store: { alarms } } };
   const act = (_: unknown, { complete }: { complete(result: object): void }) => {
     seen.deeds++;
     complete({ kind: 'rolesAssigned', isDone: true });
@@ -40,7 +46,7 @@ function cluster({ findings = [] as object[], reaches = RUNNING, returnsAtLast =
       async ask(id: string, _: object, { without }: { without?: string[] }) {
         if (id === 'm3') throw new Error('no answer');
         if (without === undefined)
-          return { reaches, replicas, opening: [], disputed: [], findings: [], capabilities: ['files'] };
+          return { reaches, replicas, opening: [], disputed: [], findings: own, capabilities: ['files'] };
         seen.isBack = returnsAtLast;
         return without.includes('m3') ? findings : [];
       },
@@ -51,7 +57,7 @@ function cluster({ findings = [] as object[], reaches = RUNNING, returnsAtLast =
     wallClockMs: () => 0,
     log: { warn() {} },
   } as never;
-  const words = { ofFailure: ({ finding }: { finding: { problem: string } }) => finding.problem } as never;
+  const words = { ofFailure: ({ finding }: { finding?: { problem: string } }) => finding?.problem } as never;
   return {
     seen,
     control: { ports, departures: new Departures(ports, async () => words) } as never as Parameters<
@@ -97,6 +103,8 @@ test('MC6: a member stays while another one reaches it, or while it alone has so
   for (const [world, expected] of [
     [{ reaches: [...RUNNING, 'm3'] }, /m3 still runs/],
     [{ findings: NO_COPY }, /data of m3. A file has no copy/],
+    [{ own: [{ severity: 'failure', problem: 'Its disk fails.' }] }, /data of m3. Its disk fails/],
+    [{ alarms: [{ kind: 'corrupt' }] }, /data of m3/],
   ] satisfies [object, RegExp][]) {
     const { seen, control } = cluster(world);
     await assert.rejects(removeDead(control, MEMBERS[2]!, REMEDIES), expected);
@@ -106,6 +114,13 @@ test('MC6: a member stays while another one reaches it, or while it alone has so
 
 test('MC6: a lack of disks for uploads keeps no dead member, because its replacement is the cure', async () => {
   const { seen, control } = cluster({ findings: NO_DISK });
+  await removeDead(control, MEMBERS[2]!, REMEDIES);
+  assert.equal(seen.deeds, 1);
+});
+
+test('MC6: a full memory or store keeps no dead member', async () => {
+  const own = [{ severity: 'failure', isLackOfMemory: true }];
+  const { seen, control } = cluster({ own, alarms: [{ kind: 'noSpace' }] });
   await removeDead(control, MEMBERS[2]!, REMEDIES);
   assert.equal(seen.deeds, 1);
 });

@@ -14,6 +14,8 @@ export interface HealthFinding {
   readonly isCaveat?: true;
   /** Writes lack a disk, and no data is missing. An empty member would cure it. */
   readonly isLackOfDisks?: true;
+  /** Writes lack memory, and no data is missing. */
+  readonly isLackOfMemory?: true;
 }
 
 export interface HealthVerdict {

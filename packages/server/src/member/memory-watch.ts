@@ -92,8 +92,10 @@ export class MemoryWatch {
   }
 
   findings(): HealthFinding[] {
-    if (this.isFull)
-      return [failure(`The memory is full, so writes are refused: ${this.figures}.`, HOW_TO_FREE_MEMORY)];
+    if (this.isFull) {
+      const problem = `The memory is full, so writes are refused: ${this.figures}.`;
+      return [{ ...failure(problem, HOW_TO_FREE_MEMORY), isLackOfMemory: true }];
+    }
     if (this.privateBytes > this.parts.limitBytes)
       return [warning(`The member is above its memory limit: ${this.figures}.`, HOW_TO_RETURN_MEMORY)];
     return this.share < WARNING_SHARE

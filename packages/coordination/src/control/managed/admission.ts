@@ -20,7 +20,7 @@ export interface Remedies {
 const JOINING_REMEDIES: Remedies = {
   runs: 'Give this machine another --name, or stop that member to replace it.',
   isNeeded: (id) =>
-    `Start it with its old data directory. If that is lost, run \`synod member remove ${id}\`, and join again.`,
+    `Start the old member with its data directory. If the directory is lost, run \`synod member remove ${id}\`, and join again.`,
 };
 
 export interface Newcomer {

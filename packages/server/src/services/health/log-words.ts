@@ -38,7 +38,7 @@ export function describeMove({ to, reason, merits }: PlacementMove): string {
 }
 
 export const HOW_TO_FREE_MEMORY =
-  'Give the member more memory and a higher `--memory-limit`. Or delete data, and run `synod compaction now`: `synod top` shows the largest prefixes, and `synod namespace list` the namespaces.';
+  'Give the member more memory and a higher `--memory-limit`. Or delete data, and run `synod compaction now` or `synod namespace compact NAME`. `synod top` shows the largest prefixes, and `synod namespace list` the namespaces.';
 
 export function howToFree(group: string): string {
   const namespace = namespaceOfGroup(group);
