@@ -11,12 +11,19 @@ const BLOCK_BYTES = 32 * 1024;
 
 const EMPTY = new Uint8Array(0);
 
+interface Block {
+  readonly bytes: Uint8Array;
+  usedCells: number;
+}
+
 /** Cells of one size. */
 class CellsOfOneSize {
   private readonly cellBytes: number;
   private readonly cellsABlock: number;
   /** A block is dropped while none of its cells is in use. */
-  private blocks: ({ readonly bytes: Uint8Array; usedCells: number } | undefined)[] = [];
+  private blocks: (Block | undefined)[] = [];
+  /** The last dropped block stays, or a cell that comes and goes would make a new block each time. */
+  private spare: Block | undefined;
   private free: number[] = [];
   /** Cells that were ever used, from 0 on. */
   private used = 0;
@@ -29,7 +36,8 @@ class CellsOfOneSize {
   add(bytes: Uint8Array): number {
     const cell = this.free.pop() ?? this.used++;
     const at = Math.floor(cell / this.cellsABlock);
-    const block = this.blocks[at] ?? { bytes: new Uint8Array(BLOCK_BYTES), usedCells: 0 };
+    const block = this.blocks[at] ?? this.spare ?? { bytes: new Uint8Array(BLOCK_BYTES), usedCells: 0 };
+    if (block === this.spare) this.spare = undefined;
     block.bytes.set(bytes, (cell % this.cellsABlock) * this.cellBytes);
     block.usedCells++;
     this.blocks[at] = block;
@@ -43,7 +51,10 @@ class CellsOfOneSize {
 
   remove(cell: number): void {
     const at = Math.floor(cell / this.cellsABlock);
-    if (--this.blocks[at]!.usedCells === 0) this.blocks[at] = undefined;
+    if (--this.blocks[at]!.usedCells === 0) {
+      this.spare = this.blocks[at];
+      this.blocks[at] = undefined;
+    }
     this.free.push(cell);
     if (this.free.length < this.used) return;
     this.blocks = [];
