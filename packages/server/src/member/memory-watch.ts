@@ -79,7 +79,7 @@ export class MemoryWatch {
     const isDue = sample.share >= threshold && nowMs >= this.nextCollectionMs;
     // Under a stream of large buffers, V8's own collections come too late for the limit. Reads and refused writes leave them too.
     const collects = isDue || (hasGrown && sample.busyShare >= WARNING_SHARE);
-    if (collects) sample = await this.sampleAfter('quick', nowMs);
+    if (collects) sample = await this.sampleAfter(sample.busyShare < FULL_SHARE ? 'early' : 'quick', nowMs);
     if (isDue || (collects && !this.isFull)) {
       if (sample.share >= threshold) sample = await this.sampleAfter('thorough', nowMs);
       this.judge(sample.share >= threshold, nowMs);

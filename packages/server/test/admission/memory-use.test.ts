@@ -20,8 +20,8 @@ test("AD8 the buffers of the file store's transfers are no stored data", async (
   assert.ok((await memoryUse()).liveBytes < BYTES);
 });
 
-/** The full collections of a quick collection, in a process with a dead buffer and about so many MiB of objects. */
-function quickCollection(heapMebibytes: number): { fullCollections: number; countsBuffer: boolean } {
+/** The full collections of a collection, in a process with a dead buffer and about so many MiB of objects. */
+function collected(collection: string, heapMebibytes: number) {
   const program = `
     import { GCProfiler, getHeapStatistics } from 'node:v8';
     import { collectGarbage } from '${import.meta.resolve('../../src/base/runtime/memory-use.ts')}';
@@ -31,13 +31,14 @@ function quickCollection(heapMebibytes: number): { fullCollections: number; coun
     globalThis.buffer = undefined;
     const profiler = new GCProfiler();
     profiler.start();
-    await collectGarbage('quick');
+    await collectGarbage('${collection}');
     const fullCollections = profiler.stop().statistics.filter(({ gcType }) => gcType === 'MarkSweepCompact').length;
     console.log(JSON.stringify({ fullCollections, countsBuffer: getHeapStatistics().external_memory > ${BYTES} }));`;
   return JSON.parse(`${execFileSync(process.execPath, ['--input-type=module', '-e', program])}`);
 }
 
-test('AD8 a quick collection is one full collection that forgets dead buffers, or none for a large heap', () => {
-  assert.deepEqual(quickCollection(1), { fullCollections: 1, countsBuffer: false });
-  assert.deepEqual(quickCollection(140), { fullCollections: 0, countsBuffer: true });
+test('AD8 a quick collection is one full collection that forgets dead buffers, and an early one skips a large heap', () => {
+  assert.deepEqual(collected('early', 1), { fullCollections: 1, countsBuffer: false });
+  assert.deepEqual(collected('quick', 140), { fullCollections: 1, countsBuffer: false });
+  assert.deepEqual(collected('early', 140), { fullCollections: 0, countsBuffer: true });
 });

@@ -13,7 +13,7 @@ function watched() {
     nowMs: 0,
     /** What a quick collection leaves. */
     floating: 0,
-    collections: { quick: 0, thorough: 0 },
+    collections: { early: 0, quick: 0, thorough: 0 },
   };
   const watch = new MemoryWatch({
     limitBytes: 1_000,
@@ -24,7 +24,7 @@ function watched() {
     ],
     heldBytes: () => world.held,
     collectGarbage: async (collection) => {
-      world.garbage = collection === 'quick' ? world.floating : 0;
+      world.garbage = collection === 'thorough' ? 0 : world.floating;
       world.collections[collection]++;
     },
     log: { info() {}, warn() {} },
@@ -68,15 +68,15 @@ test('a member near its limit forces few collections, whether it is full or not'
   const { after, world } = watched();
   await after(1, { privateBytes: 750, liveBytes: 420, garbage: 20 });
   assert.equal(await after(20, { garbage: 20 }), 'warning');
-  assert.deepEqual(world.collections, { quick: 2, thorough: 0 });
+  assert.deepEqual(world.collections, { early: 0, quick: 2, thorough: 0 });
   assert.equal(await after(120, { liveBytes: 600 }), 'failure');
-  assert.deepEqual(world.collections, { quick: 10, thorough: 8 });
+  assert.deepEqual(world.collections, { early: 0, quick: 10, thorough: 8 });
 });
 
 test('the garbage of large answers is collected long before the limit, and quickly', async () => {
   const { after, world } = watched();
   await after(1, { privateBytes: 600, liveBytes: 300, held: 100, garbage: 200 });
-  assert.deepEqual(world.collections, { quick: 1, thorough: 0 });
+  assert.deepEqual(world.collections, { early: 1, quick: 0, thorough: 0 });
 });
 
 test('a full member still collects the garbage of reads and refused writes, at every sample', async () => {
@@ -87,7 +87,7 @@ test('a full member still collects the garbage of reads and refused writes, at e
     world.garbage = 100;
     await watch.tick(world.nowMs + laterMs);
   }
-  assert.deepEqual(world.collections, { quick: quick + 3, thorough });
+  assert.deepEqual(world.collections, { early: 0, quick: quick + 3, thorough });
   assert.ok(watch.isFull);
 });
 

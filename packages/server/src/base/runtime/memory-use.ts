@@ -41,13 +41,14 @@ async function heapOf(thread: Worker): Promise<HeapInfo> {
 }
 
 /**
- * Both hold the thread. A quick collection is one full collection, and skips a large heap. A thorough collection is two or three, and
- * shrinks the heap. A collection in steps would leave the garbage that is made meanwhile, which can be hundreds of megabytes.
+ * All hold the thread. A quick collection is one full collection. An early collection is the same, but skips a large heap. A thorough
+ * collection is two or three, and shrinks the heap. A collection in steps would leave the garbage that is made meanwhile, which can
+ * be hundreds of megabytes.
  */
-export type Collection = 'quick' | 'thorough';
+export type Collection = 'early' | 'quick' | 'thorough';
 
 /** A full collection takes almost a millisecond for each MiB of the heap. */
-const QUICK_HEAP_BYTES_MAX = 128 * 2 ** 20;
+const EARLY_HEAP_BYTES_MAX = 128 * 2 ** 20;
 
 let collect: NodeJS.GCFunction | undefined;
 
@@ -56,7 +57,7 @@ export async function collectGarbage(collection: Collection): Promise<void> {
     const session = new (await import('node:inspector/promises')).Session();
     session.connect();
     await session.post('HeapProfiler.collectGarbage').finally(() => session.disconnect());
-  } else if (getHeapStatistics().used_heap_size <= QUICK_HEAP_BYTES_MAX) {
+  } else if (collection === 'quick' || getHeapStatistics().used_heap_size <= EARLY_HEAP_BYTES_MAX) {
     collect ??= globalThis.gc ?? exposedCollector();
     collect();
     // V8 counts dead buffers until the collection after the one that freed them.
