@@ -47,6 +47,8 @@ interface Sample {
   readonly busyShare: number;
   /** Of the limit, the objects and buffers. */
   readonly liveShare: number;
+  /** The same without the requests and answers under way. */
+  readonly dataShare: number;
 }
 
 export class MemoryWatch {
@@ -59,11 +61,18 @@ export class MemoryWatch {
   private nextCollectionMs = 0;
   /** The least `liveShare` since the last forced collection. */
   private collectedShare = 0;
+  /** The least `dataShare` when the memory last had room. */
+  private fittingShare = 0;
   /** When `isFull` last changed. */
   private changedMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: MemoryWatchParts) {
     this.parts = parts;
+  }
+
+  /** Whether the usual budget for requests, with its garbage, could take the member past its limit. */
+  get isScarce(): boolean {
+    return this.share >= FREE_SHARE;
   }
 
   private get share(): number {
@@ -76,16 +85,16 @@ export class MemoryWatch {
     const threshold = this.isFull ? FREE_SHARE : FULL_SHARE;
     let sample = await this.sample(nowMs);
     const hasGrown = sample.liveShare >= this.collectedShare + COLLECTION_SHARE;
-    const isDue = sample.share >= threshold && nowMs >= this.nextCollectionMs;
+    const isDue = sample.share > threshold && nowMs >= this.nextCollectionMs;
     // Under a stream of large buffers, V8's own collections come too late for the limit. Reads and refused writes leave them too.
     const collects = isDue || (hasGrown && sample.busyShare >= WARNING_SHARE);
     if (collects) sample = await this.sampleAfter(sample.busyShare < FULL_SHARE ? 'early' : 'quick', nowMs);
     if (isDue || (collects && !this.isFull)) {
-      if (sample.share >= threshold) sample = await this.sampleAfter('thorough', nowMs);
-      this.judge(sample.share >= threshold, nowMs);
+      if (sample.share > threshold) sample = await this.sampleAfter('thorough', nowMs);
+      this.judge(sample.share > threshold, nowMs);
       const pauseMs = this.isFull ? Math.min(nowMs - this.changedMs + SAMPLE_MS, COLLECTION_MS) : REPORTED_MS;
       this.nextCollectionMs = nowMs + pauseMs;
-    } else if (sample.share < threshold) this.judge(false, nowMs);
+    } else if (sample.share <= threshold) this.judge(false, nowMs);
     if (collects || sample.liveShare < this.collectedShare) this.collectedShare = sample.liveShare;
     const fillingMs = ((WARNING_SHARE - sample.busyShare) * this.parts.limitBytes) / FILLING_BYTES_A_MS;
     this.nextSampleMs = nowMs + Math.min(fillingMs, SAMPLE_MS);
@@ -143,13 +152,21 @@ export class MemoryWatch {
       Math.min(this.privateBytes - bytes, (sum('liveBytes') - bytes) / LIVE_PART);
     const shareOf = (bytes: number): number =>
       Math.max(bytes / limitBytes, ...uses.map(({ heapShare }) => heapShare));
+    const measuredShare = shareOf(usedWithout(heldBytes()));
+    const dataShare = shareOf(sum('liveBytes') - heldBytes());
+    const recent = this.samples.filter((earlier) => earlier.atMs > atMs - REPORTED_MS);
+    if (measuredShare < FREE_SHARE)
+      this.fittingShare = Math.min(dataShare, ...recent.map((earlier) => earlier.dataShare));
+    // Heavy reads leave freed memory behind. Only more data may take a member from having room to being full.
+    const grownShare = FREE_SHARE + Math.max(dataShare - this.fittingShare, 0) / LIVE_PART;
     const sample = {
       atMs,
-      share: shareOf(usedWithout(heldBytes())),
+      share: Math.min(measuredShare, grownShare),
+      dataShare,
       busyShare: shareOf(usedWithout(0)),
       liveShare: shareOf(sum('liveBytes')),
     };
-    this.samples = [...this.samples.filter((earlier) => earlier.atMs > atMs - REPORTED_MS), sample];
+    this.samples = [...recent, sample];
     return sample;
   }
 

@@ -434,6 +434,7 @@ export class ServingMember {
         this.disk.tick();
         this.time.tick();
         void this.memory?.tick(CLOCK.nowMs());
+        this.host.admission.isMemoryScarce = this.memory?.isScarce === true;
         shrinker.tick(this.disk.figures(undefined));
       }
       this.member.tick();

@@ -96,6 +96,16 @@ test('answers under way raise no alarm while the allocator keeps freed memory', 
   assert.equal(await after(9, { privateBytes: 850, liveBytes: 520, held: 120 }), 'warning');
 });
 
+test('memory that reads have freed stops no write until the data grows, but makes the memory scarce', async () => {
+  const { watch, after } = watched();
+  assert.equal(await after(9, { privateBytes: 620, liveBytes: 500 }), 'warning');
+  assert.ok(!watch.isScarce);
+  assert.equal(await after(60, { privateBytes: 830, liveBytes: 510 }), 'warning');
+  assert.ok(watch.isScarce);
+  assert.equal(await after(6, { liveBytes: 540 }), 'failure');
+  assert.equal(await after(30, { liveBytes: 500 }), 'warning');
+});
+
 test('garbage that a quick collection leaves raises no alarm', async () => {
   const { after } = watched();
   assert.equal(await after(1, { privateBytes: 800, liveBytes: 250, garbage: 400, floating: 300 }), 'fine');

@@ -218,3 +218,14 @@ test("a client's builds go in order, and newest first once one of many has given
   assert.deepEqual(begunAfter(BUILDS_A_LANE_MAX + 1), [true, false, false, false]);
   assert.deepEqual(begunAfter(1), [true, false, false, true]);
 });
+
+test('AD5 while memory is scarce, an owner waits earlier, but loses no answer of a write', () => {
+  const world = new SteppedAdmission(MEMORY);
+  const works = Array.from({ length: 3 }, () => world.begin('reader'));
+  assert.ok(works.every((work) => work.hold(10 * MIB)));
+  assert.ok(!works[0]!.lacksMemory);
+  world.admission.isMemoryScarce = true;
+  assert.ok(works[0]!.lacksMemory && works[0]!.mayKeep(MIB));
+  for (const work of works) work.end();
+  world.assertAllReturned();
+});

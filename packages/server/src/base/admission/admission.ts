@@ -139,6 +139,10 @@ export class Admission {
     return this.parts.budget.heldBytes + this.standingBudget.heldBytes;
   }
 
+  set isMemoryScarce(isScarce: boolean) {
+    this.parts.budget.isScarce = isScarce;
+  }
+
   /** For answers that wait in full sockets after their requests have ended. `more` may be negative. */
   countSocketBytes(more: number): void {
     this.parts.budget.countOwnerless(more);

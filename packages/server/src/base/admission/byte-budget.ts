@@ -8,6 +8,7 @@ import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
 import {
   EXHAUSTING_SHARE,
   REVIEW_MS,
+  SCARCE_SHARE,
   SMALL_BYTES,
   STALL_MS_MAX,
   WAIT_MS_MAX,
@@ -29,6 +30,8 @@ export interface LimitedWait {
 
 export class ByteBudget {
   readonly bytesMax: number;
+  /** Set while stored data leaves little of the member's memory. */
+  isScarce = false;
   /** Holdings that wait for their client to read or send. The holder adds and deletes its own. */
   readonly stalls = new Set<LimitedWait>();
   private readonly clock: TimerClock;
@@ -126,7 +129,8 @@ export class ByteBudget {
   private isWithinShare(heldBytes: number): boolean {
     if (heldBytes <= SMALL_BYTES) return true;
     const ownerlessBytes = heldBytes > EXHAUSTING_SHARE * this.bytesMax ? this.ownerlessBytes : 0;
-    return heldBytes <= this.bytesMax - this.sharedBytes - ownerlessBytes;
+    const bytesMax = this.isScarce ? SCARCE_SHARE * this.bytesMax : this.bytesMax;
+    return heldBytes <= bytesMax - this.sharedBytes - ownerlessBytes;
   }
 
   private grantSoon(): void {

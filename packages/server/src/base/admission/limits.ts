@@ -28,7 +28,9 @@ export const REPORT_ROWS = 10;
 export const UNDER_WAY_SHARE = 1 / 4;
 /** More than this would only make queues longer. */
 export const UNDER_WAY_BYTES_MAX = 512 * 2 ** 20;
-/** While that budget is used up, a client with more than this share of it loses each further answer that it does not read at once. */
+/** While the member's memory is scarce, owners wait as if the budget were only this part of itself. */
+export const SCARCE_SHARE = 1 / 4;
+/** While the budget is used up, a client with more than this share of it loses each further answer that it does not read at once. */
 export const EXHAUSTING_SHARE = 1 / 16;
 /** The share of the memory limit that one answer may take. A larger one is refused. */
 export const ANSWER_SHARE = 1 / 4;
