@@ -1,8 +1,10 @@
 /** What the code that operates a cluster needs from its platform. The server and the simulator implement it. */
+
 import type { Command, CommandResult, Failure } from '../machine/commands.ts';
 import type { CoordinationMember } from '../member/coordination-member.ts';
 import type { CoordinationService, ServiceFailure } from '../service/service-api.ts';
 import { MEMBER_CALLER } from '../state/caller.ts';
+import { FINISH_UPGRADE } from '../versions/versions-module.ts';
 import type { MemberCopies } from './copy-facts.ts';
 import type { MemberQuestions } from './questions.ts';
 
@@ -48,6 +50,8 @@ export interface ControlPorts extends ControlRuntime {
 
 export interface OwnAccount {
   readonly release: string;
+  /** Undefined: it runs a release before 0.12. `leftMs` is undefined if only an operator ends the trial. */
+  readonly trial?: { readonly version: number; readonly leftMs: number | undefined };
   /** Those that it can give an account of. A witness has none. */
   readonly capabilities: readonly string[];
   /** The values of the flags that all members should agree on. */
@@ -98,10 +102,9 @@ export function refusalOf(result: unknown): ControlRefusal | undefined {
       `the cluster did not answer (${failed.detail ?? failed.code}): see \`synod health\``,
     );
   if (failed?.kind !== 'failure') return undefined;
-  return new ControlRefusal(
-    'failedPrecondition',
-    `the cluster refused the change (${failed.reason.code}): see \`synod health\``,
-  );
+  const { code } = failed.reason;
+  const remedy = code === 'clusterVersionTooLow' ? FINISH_UPGRADE : 'see `synod health`';
+  return new ControlRefusal('failedPrecondition', `the cluster refused the change (${code}): ${remedy}`);
 }
 
 /** @throws ControlRefusal if the command has failed */

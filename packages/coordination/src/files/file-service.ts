@@ -2,6 +2,7 @@
 
 import type { CoordinationService, ServiceErrorCode } from '../service/service-api.ts';
 import type { ClusterTime } from '../state/cluster-time.ts';
+import { FINISH_UPGRADE } from '../versions/versions-module.ts';
 import type {
   ChangeInput,
   ChangeOutput,
@@ -24,7 +25,7 @@ const WITHOUT_EFFECT: Readonly<Record<string, FileRefusalCode>> = {
   noSpace: 'noSpace',
   clusterVersionTooLow: 'badRequest',
 } satisfies Partial<Record<ServiceErrorCode | 'clusterVersionTooLow', FileRefusalCode>>;
-const TOO_NEW = 'a member runs an earlier release that cannot do this; upgrade all members first';
+const TOO_NEW = `this waits for an upgrade: ${FINISH_UPGRADE}`;
 
 export class FileService implements FileStatePort {
   private readonly service: CoordinationService;

@@ -13,7 +13,7 @@ export function callsWithoutState(
   send: (to: MemberId, bytes: Uint8Array) => void,
 ): (from: MemberId, bytes: Uint8Array) => void {
   const calls = new PeerCalls({ incarnation: 0, timeoutTicks: 1, send });
-  serveVersion(calls, version);
+  serveVersion(calls, () => ({ understood: version, accepted: version }));
   serveNoKeyspaceHash(calls);
   return (from, bytes) => {
     try {

@@ -104,7 +104,7 @@ export class CoordinationMember implements OutputReceivers {
   /** Undefined if the state has no tree. */
   private readonly sessionWork: SessionWork | undefined;
   private readonly moduleLeadership: ModuleLeadership;
-  private readonly versionAgreement: VersionAgreement;
+  readonly versionAgreement: VersionAgreement;
   readonly upkeep: Upkeep;
   private readonly publication: Publication;
   private readonly autoCompaction: AutoCompaction | undefined;
@@ -531,6 +531,7 @@ export class CoordinationMember implements OutputReceivers {
       calls: this.calls,
       reaches: (peer) => this.parts.isLinkedInTree?.(peer) || this.isLinked(peer),
       versionMax: this.parts.versionMax ?? (() => this.observers?.registrar?.version),
+      trialLeftMs: this.parts.trialLeftMs ?? (() => 0),
       roundTicks: electionTimeoutTicks,
       submit: this.submitAsMember,
       admitted: (peer) => this.parts.agreedTransport.release(peer),

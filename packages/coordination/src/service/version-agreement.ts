@@ -1,6 +1,6 @@
 /**
- * Raises the cluster version once every member understands a later one (S9). Sends no entries to members that do not
- * understand the current version, because they would misread them. Members of the first release do not answer the
+ * Raises the cluster version once every member understands a later one, and has ended its trial (S9). Sends no entries to members
+ * that do not understand the current version, because they would misread them. Members of the first release do not answer the
  * question and count as version 1.
  */
 import {
@@ -17,7 +17,7 @@ import {
   type Transport,
 } from '@synod/consensus';
 import type { Machine } from '../machine/machine-api.ts';
-import { FIRST_VERSION, type RaiseVersionCommand } from '../versions/versions-module.ts';
+import { FIRST_TRIAL_VERSION, FIRST_VERSION, type RaiseVersionCommand } from '../versions/versions-module.ts';
 import { type CallOutcome, METHOD, type PeerCalls } from './peer-calls.ts';
 
 export interface VersionAgreementParts {
@@ -29,6 +29,8 @@ export interface VersionAgreementParts {
   readonly reaches: (peer: MemberId) => boolean;
   /** At the leader: the latest version that all present observers understand (O8), or in another group that of group 0. */
   readonly versionMax?: () => number | undefined;
+  /** How much longer this member keeps the way back to the last release open. */
+  readonly trialLeftMs: () => number;
   /** The time between two rounds of questions. */
   readonly roundTicks: number;
   readonly submit: (command: RaiseVersionCommand, done: () => void) => void;
@@ -40,14 +42,21 @@ export interface VersionAgreementParts {
   readonly releaseUnknown: (peer: MemberId) => void;
 }
 
+interface PeerVersions {
+  /** The latest cluster version that the peer understands. */
+  readonly understood: number;
+  /** The latest one that the cluster may take without an operator. It is lower during the peer's trial. */
+  readonly accepted: number;
+}
+
 const SILENCES_OF_AN_OLD_RELEASE = 10;
 /** Longer than any round trip at which a cluster can work. */
 const ANSWER_ROUNDS_MAX = 20;
 
 export class VersionAgreement {
   private readonly parts: VersionAgreementParts;
-  /** The version that each peer reported. Forgotten when its link breaks, because it may come back with another release. */
-  private readonly versions = new Map<MemberId, number>();
+  /** What each peer reported. Forgotten when its link breaks, because it may come back with another release. */
+  private readonly versions = new Map<MemberId, PeerVersions>();
   /** The tick of the last question to each peer, until one is answered. */
   private readonly askedAt = new Map<MemberId, number>();
   /** Consecutive questions that a connected peer has not answered. */
@@ -59,14 +68,14 @@ export class VersionAgreement {
 
   constructor(parts: VersionAgreementParts) {
     this.parts = parts;
-    serveVersion(parts.calls, parts.machine.modules.version);
+    serveVersion(parts.calls, () => this.own);
   }
 
   /** Whether a peer may get entries and snapshots. Asks the peer for its version if that is not known. */
   admits(peer: MemberId): boolean {
     const { clusterVersion } = this.parts.machine;
     if (clusterVersion === FIRST_VERSION) return true;
-    const version = this.versions.get(peer);
+    const version = this.versions.get(peer)?.understood;
     // An observer sends its parent no entries, and a withheld proposal would wait for an election timeout.
     if (version === undefined && this.parts.replica.status().source?.parent === peer) return true;
     if (version === undefined && this.parts.reaches(peer)) this.ask(peer);
@@ -92,12 +101,19 @@ export class VersionAgreement {
     if (machine.modules.version > FIRST_VERSION) this.meet(peers, isRound);
     if (!isRound || role !== 'leader' || machine.modules.version === machine.clusterVersion) return;
     for (const peer of peers) this.ask(peer);
-    const agreed = Math.min(
-      machine.modules.version,
-      this.parts.versionMax?.() ?? machine.modules.version,
-      ...peers.map((peer) => this.versions.get(peer) ?? FIRST_VERSION),
-    );
-    if (agreed > machine.clusterVersion) this.raise(agreed);
+    this.raiseToLowest('accepted');
+  }
+
+  /** At the leader: ends the trial now. Does nothing while a member is down or runs an earlier release. */
+  finishTrial(): void {
+    if (this.isLeading) this.raiseToLowest('understood');
+  }
+
+  private get own(): PeerVersions {
+    const { machine, trialLeftMs } = this.parts;
+    const understood = machine.modules.version;
+    const held = Math.max(FIRST_TRIAL_VERSION - 1, machine.clusterVersion);
+    return { understood, accepted: trialLeftMs() > 0 ? Math.min(understood, held) : understood };
   }
 
   /**
@@ -107,14 +123,22 @@ export class VersionAgreement {
   private meet(peers: readonly MemberId[], isRound: boolean): void {
     const { machine, reaches } = this.parts;
     for (const peer of peers) {
-      const version = this.versions.get(peer);
+      const version = this.versions.get(peer)?.understood;
       const mustAsk = version === undefined || (isRound && version < machine.clusterVersion);
       if (mustAsk && reaches(peer)) this.ask(peer);
     }
   }
 
-  private raise(version: number): void {
-    if (this.raising) return;
+  private raiseToLowest(kind: keyof PeerVersions): void {
+    const { machine, replica, self, versionMax } = this.parts;
+    const version = Math.min(
+      this.own[kind],
+      versionMax?.() ?? Number.POSITIVE_INFINITY,
+      ...allMembers(replica.status().membership)
+        .filter((member) => member !== self)
+        .map((peer) => this.versions.get(peer)?.[kind] ?? FIRST_VERSION),
+    );
+    if (this.raising || version <= machine.clusterVersion) return;
     this.raising = true;
     this.parts.submit({ module: 'versions', kind: 'raise', version }, () => {
       this.raising = false;
@@ -131,21 +155,21 @@ export class VersionAgreement {
     }
     this.askedAt.set(peer, this.ticks);
     const done = (outcome: CallOutcome): void => {
-      if (outcome.kind === 'answered') this.heard(peer, new ByteReader(outcome.payload).varint());
+      if (outcome.kind === 'answered') this.heard(peer, versionsIn(outcome.payload));
     };
     // W3: the answer to an earlier question still counts. A link that breaks ends all questions.
     calls.call(peer, METHOD.stateVersion, new Uint8Array(0), done, ANSWER_ROUNDS_MAX * roundTicks);
   }
 
-  private heard(peer: MemberId, version: number): void {
+  private heard(peer: MemberId, versions: PeerVersions): void {
     const { clusterVersion } = this.parts.machine;
-    const isNews = this.versions.get(peer) !== version;
+    const isNews = this.versions.get(peer)?.understood !== versions.understood;
     this.askedAt.delete(peer);
     this.silences.delete(peer);
     // The cluster can use what is new as soon as the last member has said that it knows it.
     if (isNews) this.ticksToRound = 0;
-    this.versions.set(peer, version);
-    if (version >= clusterVersion) this.parts.admitted(peer);
+    this.versions.set(peer, versions);
+    if (versions.understood >= clusterVersion) this.parts.admitted(peer);
     else if (isNews) this.parts.tooOld(peer, clusterVersion);
   }
 
@@ -159,13 +183,21 @@ export class VersionAgreement {
   }
 }
 
-/** Tells peers the latest cluster version that this member understands. */
-export function serveVersion(calls: Pick<PeerCalls, 'serve'>, version: number): void {
+/** Releases before 0.12 read and write only the first number. */
+export function serveVersion(calls: Pick<PeerCalls, 'serve'>, versions: () => PeerVersions): void {
   calls.serve(METHOD.stateVersion, (_question, answer) => {
+    const { understood, accepted } = versions();
     const writer = new ByteWriter(4);
-    writer.varint(version);
+    writer.varint(understood);
+    if (accepted < understood) writer.varint(accepted);
     answer(writer.finish());
   });
+}
+
+function versionsIn(answer: Uint8Array): PeerVersions {
+  const reader = new ByteReader(answer);
+  const understood = reader.varint();
+  return { understood, accepted: reader.remaining > 0 ? reader.varint() : understood };
 }
 
 /**

@@ -18,6 +18,7 @@ import { commandTable } from '../state/command-table.ts';
 import { rowOf, TEXT } from '../state/field-codec.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import type { Revision } from '../state/values.ts';
+import { FIRST_TRIAL_VERSION } from '../versions/versions-module.ts';
 
 export type ClusterSettings = Readonly<Record<string, string>>;
 
@@ -167,6 +168,8 @@ export const setupModule: StateModule<SetupCommand, SetupResult, SetupState> = {
     { number: TOKENS_TABLE, inNewCluster: 'kept' },
   ],
   since: 6,
+  // Only group 0 has this module, so the other groups keep their versions.
+  revisedIn: FIRST_TRIAL_VERSION,
   newerCommands: {
     rotateSecrets: ROTATION_VERSION,
     raisePasswordGeneration: ROTATION_VERSION,

@@ -25,6 +25,16 @@ export interface VersionRaised {
 }
 
 export const FIRST_VERSION = 1;
+/** From this version on, a rise waits for the end of a trial. The version itself changes no format. */
+export const FIRST_TRIAL_VERSION = 12;
+
+/** By version, from the first trial on: the features that wait for it. `synod upgrade status` lists them. */
+export const FEATURES_OF_VERSION: Readonly<Record<number, readonly string[]>> = {
+  [FIRST_TRIAL_VERSION]: [],
+};
+
+/** For a request that needs a later cluster version. */
+export const FINISH_UPGRADE = 'upgrade all members, and run `synod upgrade finish`';
 
 const RAISE_TAG = 80;
 

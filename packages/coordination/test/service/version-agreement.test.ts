@@ -37,6 +37,7 @@ test('S9 a group whose hosts are upgraded waits for the version of group 0', () 
     calls: { serve: () => {} },
     versionMax: () => versionMax,
     roundTicks: 1,
+    trialLeftMs: () => 0,
     submit: ({ version }: { version: number }) => raised.push(version),
   } as unknown as VersionAgreementParts);
   agreement.tick();

@@ -29,6 +29,8 @@ export interface ListedObserver {
   readonly level?: number;
   /** Committed entries that it has yet to apply. */
   readonly lag?: number;
+  /** The latest cluster version that it understands. */
+  readonly version?: number;
   /** The worst that it finds wrong with itself. */
   readonly trouble?: { readonly problem: string; readonly remedy: string } | undefined;
 }

@@ -1,5 +1,6 @@
 /** The answer of `synod health`, as `-w json` prints it. `synod top` and the dashboard show the same. */
 import type { ObserverSummary } from './observer-tree.ts';
+import type { UpgradeVerdict } from './upgrade.ts';
 
 export interface HealthFinding {
   /**
@@ -39,6 +40,8 @@ export interface HealthVerdict {
   readonly groups: readonly GroupVerdict[];
   /** Undefined: a member of an earlier release has judged. */
   readonly members?: readonly MemberVerdict[];
+  /** Undefined: a member before 0.12 has judged. */
+  readonly upgrade?: UpgradeVerdict;
   /** The running members that have a zone or are witnesses. Undefined: there is none. */
   readonly sites?: readonly MemberSite[];
   /** Undefined: there is none. */

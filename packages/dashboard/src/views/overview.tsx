@@ -6,6 +6,7 @@ import { diagnose } from '../glance/diagnosis.ts';
 import { type GlanceMember, roleOf, siteOf } from '../glance/glance.ts';
 import { clusterFigures, EPOCH_TITLES, MEMBER_FIGURES } from '../glance/glance-figures.ts';
 import { BROKEN, leaderReasons, networkFigures } from '../glance/network-figures.ts';
+import { releaseSentences, wayBackSentences } from '../glance/upgrade.ts';
 import type { HealthVerdict, MemberVerdict } from '../glance/verdict.ts';
 import { linkTo } from '../page/address.ts';
 import { useAnswer } from '../page/live-answer.ts';
@@ -58,6 +59,7 @@ export function Overview({ overview }: ViewProps) {
       {diagnose(overview).map((finding) => (
         <Notice {...finding} />
       ))}
+      {overview.health && <Upgrade health={overview.health} />}
       <Troubles name="queueTroubles" view="queues" />
       <Troubles name="scheduleTroubles" view="schedules" />
       <Facts form="tiles" of={clusterFigures(overview)} />
@@ -79,6 +81,12 @@ export function Overview({ overview }: ViewProps) {
       <Charts overview={overview} />
     </>
   );
+}
+
+function Upgrade({ health }: { readonly health: HealthVerdict }) {
+  const [fact, ...more] = wayBackSentences(health.upgrade);
+  if (fact === undefined) return null;
+  return <Notice tone="good" fact={fact} advice={[...more, ...releaseSentences(health)].join(' ')} />;
 }
 
 /** What is wrong with applications. If the cluster cannot say, its own findings above tell why. */

@@ -87,6 +87,10 @@ const CLIENT_COMMANDS = {
   ...commandsOf(() => import('./client/commands/move-leader.ts'), {
     'move-leader': ['moveLeader', 'transfer leadership to another member'],
   }),
+  ...commandsOf(() => import('./upgrade/trial-commands.ts'), {
+    'upgrade status': ['upgradeStatus', 'show who runs which release'],
+    'upgrade finish': ['upgradeFinish', 'end the trial of a release, and with it the way back'],
+  }),
   ...commandsOf(() => import('./client/commands/downgrade.ts'), {
     'downgrade validate': ['downgradeValidate', 'check whether the cluster can be downgraded to a version'],
     'downgrade enable': ['downgradeEnable', 'start a downgrade to a version'],

@@ -38,6 +38,7 @@ const TASKS: Readonly<Record<string, Rows>> = {
     ['health, top, endpoint, alarm', 'see whether the cluster works, and what loads it'],
     ['member, observer, group', 'change the members, and see where the data is'],
     ['config, enable, disable', 'change settings and capabilities'],
+    ['upgrade', 'go to a new release, or back'],
     ['compaction, defrag', 'free disk space'],
     ['move-leader, downgrade', 'choose the leader; downgrade an etcd cluster'],
   ],

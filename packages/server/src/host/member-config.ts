@@ -128,6 +128,8 @@ export interface MemberConfig {
   readonly storeBytesMax: number;
   /** The floor of free space on each disk. Undefined: it follows from the disk's size. */
   readonly diskFloorBytes?: number;
+  /** How long the member runs a new release before it lets the cluster version rise. Infinity: until an operator does. */
+  readonly upgradeTrialMs: number;
   /** Undefined: no automatic compaction. */
   readonly autoCompaction: AutoCompactionPlan | undefined;
   readonly corruptionChecks: CorruptionCheckPlan & {

@@ -20,7 +20,6 @@ import {
 } from '@synod/coordination';
 import { TIME } from '@synod/coordination/control/cluster-clock.ts';
 import { type MemberControl, openControl } from '@synod/coordination/control/member-control.ts';
-import type { ControlPorts } from '@synod/coordination/control/ports.ts';
 import type { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
 import { Admission } from '../base/admission/admission.ts';
 import type { DiskFloor } from '../base/disk/disk-floor.ts';
@@ -52,6 +51,7 @@ import { ACCESS_KEY_CALLS } from '../services/access-keys/declared-calls.ts';
 import { MemberBackups } from '../services/backup/taking/member-backups.ts';
 import { controlPorts } from '../services/control/control-ports.ts';
 import { GROUP_CALLS, RECOVER_CALLS, recoverActions } from '../services/control/declared-calls.ts';
+import { serveUpgrade, UPGRADE_CALLS } from '../services/control/upgrade-calls.ts';
 import { serveDiagnostics } from '../services/diagnostics/diagnostics.ts';
 import { OBSERVER_CALLS } from '../services/health/declared-calls.ts';
 import { HealthDesk } from '../services/health/health-desk.ts';
@@ -62,6 +62,7 @@ import type { ManagingSurroundings } from '../services/namespaces/namespace-surr
 import { Namespaces } from '../services/namespaces/namespaces.ts';
 import { serveUndo } from '../services/undo/serve-undo.ts';
 import { watchAssertions } from './assertion-watch.ts';
+import { connectMetrics } from './connect-metrics.ts';
 import { Damage } from './damage.ts';
 import { memberObserver } from './events.ts';
 import { handOver, within } from './hand-over.ts';
@@ -80,6 +81,7 @@ import type { MemberTuning } from './running-member.ts';
 import { StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
 import { cannotListen } from './take-places.ts';
+import { UpgradeTrial } from './upgrade-trial.ts';
 import type { WorkerPool } from './workers/worker-pool.ts';
 
 export interface ServingMemberParts {
@@ -119,6 +121,7 @@ export class ServingMember {
   private readonly parts: ServingMemberParts;
   private readonly id: MemberId;
   private readonly time: MemberClock;
+  private readonly trial: UpgradeTrial;
   private readonly memory: MemoryWatch | undefined;
   private readonly ownGroups: HostedGroups;
   private readonly workers: WorkerPool | undefined;
@@ -141,6 +144,7 @@ export class ServingMember {
     this.memory = this.watchMemory();
     const isMemoryFull = (): boolean => this.memory?.isFull === true;
     this.time = this.makeClock();
+    this.trial = new UpgradeTrial(config, parts.machine, this.id);
     const settings = {
       ...sharedSettings(parts, this.disk, () => transport.traffic()),
       isMemoryFull,
@@ -152,6 +156,7 @@ export class ServingMember {
       zone: config.zone,
       observing,
       isLinkedInTree: (peer) => transport.reaches(peer as MemberId),
+      trialLeftMs: () => this.trial.leftMs,
       mayFeed: () => this.isServing && !parts.recovery.isUnderWay,
       otherGroups: {
         need: (id) => this.control.departures.need(id),
@@ -173,23 +178,12 @@ export class ServingMember {
     const calls = new OwnCalls(() => this.member.service);
     this.health = new HealthDesk({ calls, members: parts.members, metrics: parts.metrics.families }, () => ({
       host,
-      ports,
+      ports: this.control.ports,
       capabilities: this.capabilities,
     }));
     const host: Host = this.makeHost(calls);
     this.host = host;
-    const ports: ControlPorts = controlPorts({
-      host,
-      cluster: this.member,
-      copies: this.groups,
-      transport,
-      disk: this.disk,
-      capabilityNames: () => [...this.capabilities.keys()],
-    });
-    this.control = openControl(
-      ports,
-      async () => (await import('../services/health/obstacle-words.ts')).OBSTACLE_WORDS,
-    );
+    this.control = this.makeControl(host);
     this.addChecks(host);
     serveUndo(host, this.stopped.signal);
     watchAssertions(host, this.stopped.signal);
@@ -216,6 +210,7 @@ export class ServingMember {
     const passUp = (call: OwnCall) => this.health.uplink.call(call, OBSERVER_CALL_MS);
     calls.passOn(GROUP_CALLS, passUp);
     calls.passOn(OBSERVER_CALLS, passUp);
+    calls.passOn(UPGRADE_CALLS, passUp);
     calls.elsewhere = () => askAMember(this.parts.machine.directory.list());
     return [];
   }
@@ -224,6 +219,7 @@ export class ServingMember {
     const { recovery, transport, restart, protocols } = this.parts;
     const { ports, placer } = this.control;
     const coordinator = recovery.serve({ ports, connectedPeers: () => transport.connectedPeers, restart });
+    serveUpgrade(host, ports);
     host.calls.serve(RECOVER_CALLS, () => recoverActions(coordinator));
     host.calls.serve(GROUP_CALLS, async () =>
       (await import('../services/control/group-calls.ts')).groupActions(host, placer, protocols.removable),
@@ -261,6 +257,22 @@ export class ServingMember {
     });
     watch.addMetrics(metrics.families);
     return watch;
+  }
+
+  private makeControl(host: Host): MemberControl {
+    const ports = controlPorts({
+      host,
+      cluster: this.member,
+      copies: this.groups,
+      transport: this.parts.transport,
+      disk: this.disk,
+      capabilities: () => this.capabilities,
+      trialLeftMs: () => this.trial.leftMs,
+    });
+    return openControl(
+      ports,
+      async () => (await import('../services/health/obstacle-words.ts')).OBSTACLE_WORDS,
+    );
   }
 
   private makeClock(): MemberClock {
@@ -417,7 +429,7 @@ export class ServingMember {
 
   /** Starts the ticks and takes part in the cluster. */
   begin(): void {
-    this.connectMetrics();
+    connectMetrics(this.parts, this.member);
     addObserverMetrics(this.parts.metrics.families, this.member);
     this.reportRole();
     this.member.begin();
@@ -433,6 +445,7 @@ export class ServingMember {
       if (!this.stopped.signal.aborted) {
         this.disk.tick();
         this.time.tick();
+        this.trial.tick();
         void this.memory?.tick(CLOCK.nowMs());
         this.host.admission.isMemoryScarce = this.memory?.isScarce === true;
         shrinker.tick(this.disk.figures(undefined));
@@ -458,6 +471,7 @@ export class ServingMember {
     const serve = (): void => {
       if (this.stopped.signal.aborted || this.isServing) return;
       this.isServing = true;
+      if (this.parts.observing === undefined) this.trial.begin(this.member.life);
       this.serving.resolve();
       for (const protocol of this.protocols) protocol.serve?.();
       done();
@@ -511,6 +525,7 @@ export class ServingMember {
     await Promise.race([clientsGone, delay(SHUTDOWN_TIMEOUT_MS)]);
     if (this.parts.config.observe?.isTransient && this.member.observers!.isEnrolled) await this.leaveRoster();
     this.time.save();
+    this.trial.save();
     await this.abandon();
     const { machine } = this.parts;
     // Not needed for safety, but the next start has less to replay. Does not wait for a large entry.
@@ -525,7 +540,7 @@ export class ServingMember {
     this.listeners.close();
     await Promise.all(this.protocols.map((protocol) => protocol.stop()));
     await this.ownGroups.close();
-    await this.time.saved;
+    await Promise.all([this.time.saved, this.trial.saved]);
     await this.disk.close();
     await this.passwords.stop();
     await new Promise<void>((resolve) => this.member.stop(resolve));
@@ -555,43 +570,5 @@ export class ServingMember {
   private reportRole(): void {
     const { role, leader } = this.parts.replica.status();
     this.parts.metrics.roleChanged(role === 'leader', leader);
-  }
-
-  private connectMetrics(): void {
-    const { machine, storage, replica, transport, agreedTransport, metrics } = this.parts;
-    const { proposals, hub } = this.member;
-    metrics.connect({
-      currentRevision: () => machine.revision,
-      compactRevision: () => machine.compactRevision,
-      clusterVersion: () => machine.clusterVersion,
-      authRevision: () => machine.auth.revision,
-      keys: () => machine.keyCount,
-      keyspace: () => machine.tally,
-      leasesRenewed: () => this.member.leaseTally.renewedCount,
-      leasesExpired: () => this.member.leaseTally.expiredCount,
-      storeBytes: () => storage.backend.sizes(),
-      storeBytesMax: () => this.member.service.status().storeBytesMax,
-      openReads: () => storage.backend.openViewCount,
-      isDefragmenting: () => storage.backend.isDefragmenting,
-      proposalsPending: () => proposals.pendingCount,
-      proposalsFailed: () => proposals.failedCount,
-      replica: () => replica.activity,
-      committedIndex: () => replica.status().commitIndex,
-      appliedIndex: () => machine.appliedIndex,
-      watchers: () => hub.watcherCounts.synced + hub.watcherCounts.behind,
-      slowWatchers: () => hub.watcherCounts.behind,
-      watchStreams: () => hub.streamCount,
-      peers: () =>
-        transport.traffic().map((traffic) => ({
-          ...traffic,
-          framesDropped: traffic.framesDropped + (agreedTransport.withheld.get(traffic.peer) ?? 0),
-          isConnected: traffic.connectedSinceMs !== undefined,
-        })),
-      knownMembers: () => [
-        ...machine.directory.list().map(({ id }) => [id, true] as const),
-        ...machine.directory.removed().map(({ id }) => [id, false] as const),
-      ],
-      isLearner: () => this.member.service.status().isLearner,
-    });
   }
 }

@@ -472,6 +472,7 @@ function configOf(
     snapshotCount: options.snapshotCount ?? 10_000,
     storeBytesMax: options.storeBytesMax ?? 2 * 1024 ** 3,
     autoCompaction: options.autoCompaction,
+    upgradeTrialMs: 0,
     corruptionChecks: { ...NO_CORRUPTION_CHECKS, atStart: false, ...options.corruptionChecks },
     requestBytesMax: 1_572_864,
     transactionOperationsMax: 128,

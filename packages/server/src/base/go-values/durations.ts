@@ -25,3 +25,8 @@ export function parseDuration(text: string): number | undefined {
   const totalMs = parts.reduce((sum, [, number, unit]) => sum + Number(number) * UNIT_MS[unit!]!, 0);
   return Number.isFinite(totalMs) ? totalMs : undefined;
 }
+
+/** Also takes whole days, such as 30d. */
+export function parseDurationOrDays(text: string): number | undefined {
+  return parseDuration(text.replace(/^(\d+)d$/, (_, days) => `${24 * days}h`));
+}

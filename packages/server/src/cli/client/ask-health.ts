@@ -16,19 +16,21 @@ export const SLOW_NETWORK_GRACE_MS = 45_000;
 /**
  * A member that is cut off cannot judge the others. So unless the first answer names a leader, all members are asked.
  * Undefined: none that answers has this call, as etcd and older releases.
+ * @param isEnough says which answer needs no second opinion
  * @throws CallFailure if no endpoint answers, or the user or a name in `without` is refused
  */
 export async function askHealth(
   client: EtcdClient,
   question: HealthQuestion = { without: [] },
   signal?: AbortSignal,
+  isEnough = seesLeader,
 ): Promise<HealthVerdict | undefined> {
   const ask = (asked: EtcdClient) => callOwn(asked, HEALTH_CALLS, 'judge', question, { signal });
   const first = await ask(client).catch((error: unknown) => {
     if (!(error instanceof CallFailure && error.status.code === STATUS.unimplemented)) throw error;
     return undefined;
   });
-  if (seesLeader(first)) return first;
+  if (isEnough(first)) return first;
   const urls = await client.call(RPC.memberList, {}, { isLocal: true, signal }).then(
     ({ members }) => members.flatMap(({ clientURLs }) => clientURLs),
     () => [],
@@ -42,12 +44,12 @@ export async function askHealth(
         .finally(() => only.close());
     }),
   );
-  const better = others.find((verdict) => seesLeader(verdict) && !verdict?.isCutOff);
+  const better = others.find((verdict) => isEnough(verdict) && !verdict?.isCutOff);
   if (better !== undefined && first?.isCutOff)
     return { ...better, isOk: false, isCutOff: true, findings: [first.findings[0]!, ...better.findings] };
   return better ?? first ?? others.find((verdict) => verdict !== undefined);
 }
 
-function seesLeader(verdict: HealthVerdict | undefined): boolean {
+export function seesLeader(verdict: HealthVerdict | undefined): boolean {
   return verdict?.groups[0]?.leader !== undefined;
 }

@@ -310,6 +310,11 @@ export const FLAGS = {
     '300ms',
     'log writes that take longer than this to answer',
   ),
+  'upgrade-trial': works(
+    'string',
+    '7d',
+    'how long an upgrade can be taken back without `synod upgrade finish`: a duration, 0 or never',
+  ),
   'corrupt-check-time': works(
     'duration',
     '0s',

@@ -4,8 +4,16 @@ import { join, resolve } from 'node:path';
 import { isSecureUrl } from '@synod/network/sockets/socket-url.ts';
 import { ConfigFailure, type ConfigProblem, refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
-import { booleanOf, countOf, durationMsOf, listOf, wholeNumberOf } from '../../base/flags/flag-values.ts';
+import {
+  booleanOf,
+  countOf,
+  durationMsOf,
+  invalid,
+  listOf,
+  wholeNumberOf,
+} from '../../base/flags/flag-values.ts';
 import { passphrasesIn } from '../../base/flags/passphrase-file.ts';
+import { parseDurationOrDays } from '../../base/go-values/durations.ts';
 import type { Capability, ConfigureContext } from '../../host/contract/capability.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
 import { authConfig } from './auth-flags.ts';
@@ -50,6 +58,7 @@ const SHARED_FLAGS: readonly WorkingFlagName[] = [
   'auto-compaction-mode',
   'auto-compaction-retention',
   'corrupt-check-time',
+  'upgrade-trial',
 ];
 
 /** etcd's limit. */
@@ -173,6 +182,7 @@ function memberConfig(
     storeBytesMax: storeBytesMax(values, warn),
     ...diskFloor(values),
     autoCompaction: autoCompaction(values),
+    upgradeTrialMs: upgradeTrialMs(values.of('upgrade-trial')),
     corruptionChecks: corruptionChecks(values, warn),
     requestBytesMax,
     transactionOperationsMax: countOf(values.of('max-txn-ops'), 0),
@@ -320,6 +330,14 @@ function autoCompaction(values: Values): MemberConfig['autoCompaction'] {
   }
   const periodMs = count === undefined ? durationMsOf(given) : count * HOUR_MS;
   return periodMs === 0 ? undefined : { kind: 'periodic', periodMs };
+}
+
+function upgradeTrialMs(given: GivenValue): number {
+  const text = given.text.trim();
+  if (text === 'never') return Number.POSITIVE_INFINITY;
+  return (
+    parseDurationOrDays(text) ?? invalid(given, 'it must be a duration such as 7d or 12h, or 0, or never')
+  );
 }
 
 /** As in etcd, a period of 0 turns the periodic check off, but is an error for the check of compactions. */

@@ -9,6 +9,7 @@ import { NEAR_FACTOR } from '../../base/disk/limits.ts';
 import { releaseVersion } from '../../base/release/release-version.ts';
 import { NODE_RUNTIME } from '../../base/runtime/runtime.ts';
 import type { PeerTransport } from '../../engine/transport/peer-transport.ts';
+import type { RunningCapability } from '../../host/contract/capability.ts';
 import type { Host } from '../../host/host.ts';
 
 export interface ControlParts {
@@ -17,7 +18,8 @@ export interface ControlParts {
   readonly copies: MemberCopies;
   readonly transport: PeerTransport;
   readonly disk: DiskFloor;
-  readonly capabilityNames: () => string[];
+  readonly capabilities: () => ReadonlyMap<string, RunningCapability>;
+  readonly trialLeftMs: () => number;
 }
 
 export function controlPorts({
@@ -26,7 +28,8 @@ export function controlPorts({
   copies,
   transport,
   disk,
-  capabilityNames,
+  capabilities,
+  trialLeftMs,
 }: ControlParts): ControlPorts {
   const { config, members, log, reaches } = host;
   return {
@@ -45,7 +48,11 @@ export function controlPorts({
       disk.ownFigures.some(({ freeBytes, floorBytes }) => freeBytes < NEAR_FACTOR * floorBytes),
     describe: async (triesWrites) => ({
       release: releaseVersion(),
-      capabilities: config.isWitness ? [] : capabilityNames(),
+      trial: {
+        version: cluster.machine.modules.version,
+        leftMs: Number.isFinite(trialLeftMs()) ? trialLeftMs() : undefined,
+      },
+      capabilities: config.isWitness ? [] : [...capabilities().keys()],
       flags: config.sharedFlags ?? {},
       findings: await (await import('../health/own-findings.ts')).ownFindings(host, triesWrites),
       refusals: transport.recentRefusals,

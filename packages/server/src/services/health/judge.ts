@@ -26,6 +26,7 @@ import { lackOfParents, observerFindings } from './observer-findings.ts';
 import { findObserver, listObservers } from './observer-list.ts';
 import { findingsOf } from './own-findings.ts';
 import { clockFindings, siteFindings, sitesIn, spareFindings } from './site-findings.ts';
+import { upgradeVerdict } from './upgrade-verdict.ts';
 import { whyLeader } from './why-leader.ts';
 
 const WORST_FIRST = ['failure', 'degraded', 'warning'];
@@ -85,6 +86,7 @@ export async function judge(
     groups: used.map((group) => groupVerdict(survey, group)),
     ...(sites.length > 0 && { sites }),
     members: memberVerdicts(survey),
+    upgrade: upgradeVerdict(survey, observers, host.clusterVersion()),
     ...(observers.length > 0 && { observers: summaryOf(observers) }),
   };
 }

@@ -172,7 +172,10 @@ function differingReleases(survey: Survey): HealthFinding[] {
   );
   if (releases === undefined) return [];
   return [
-    warning(`The members run different releases: ${releases}.`, 'Finish the upgrade, one member at a time.'),
+    warning(
+      `The members run different releases: ${releases}.`,
+      'Finish the upgrade with `synod upgrade apply` on the other machines, or go back with `synod upgrade rollback`.',
+    ),
   ];
 }
 

@@ -48,7 +48,7 @@ export function listedIn({ members, roster, sightings, absent }: ObserverCensus)
     const facts = { id, name, zone, clientUrls };
     const sighting = seen.get(id);
     if (sighting === undefined) return { ...facts, state: absent.includes(id) ? 'absent' : 'unknown' };
-    const { parent, level, lag, trouble } = sighting;
+    const { parent, level, lag, version, trouble } = sighting;
     return {
       ...facts,
       state: enrolled.has(id) ? stateOf(sighting) : 'joining',
@@ -56,6 +56,7 @@ export function listedIn({ members, roster, sightings, absent }: ObserverCensus)
       member: topOf(parent),
       level,
       lag,
+      version,
       trouble: trouble === '' ? undefined : (parseJsonInput(trouble) as ListedObserver['trouble']),
     };
   });

@@ -1,14 +1,16 @@
 /** The call behind `synod import-etcd`. */
+
 import { key } from '@synod/coordination';
 import { importsModule } from '@synod/coordination/imports/imports-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import { FINISH_UPGRADE } from '@synod/coordination/versions/versions-module.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { type OwnCall, OwnCallError } from '../../host/own-calls.ts';
 import { submit } from '../../host/service-calls.ts';
 import { changeOf, isKeysRequest, KEYS_REQUEST_RULE, type KeysAnswer, takeKeys } from './take-keys.ts';
 
 const REMEDIES: Readonly<Record<string, string>> = {
-  clusterVersionTooLow: 'upgrade all members',
+  clusterVersionTooLow: FINISH_UPGRADE,
   noSpace: 'raise --quota-backend-bytes',
   requestTooLarge: 'raise --max-request-bytes',
 };

@@ -3,7 +3,7 @@
  * declares its flags in a table, which help and completion use too.
  */
 import { withHome } from '../../base/flags/home-path.ts';
-import { parseDuration } from '../../base/go-values/durations.ts';
+import { parseDurationOrDays } from '../../base/go-values/durations.ts';
 
 export interface FlagKinds {
   readonly boolean: boolean;
@@ -166,7 +166,7 @@ export function readValue(name: string, flag: Flag, text: string): FlagKinds[Fla
       throw new FlagProblem(`--${name} takes a whole number, not ${JSON.stringify(text)}`);
     }
     case 'duration': {
-      const value = parseDuration(text.replace(/^(\d+)d$/, (_, days) => `${24 * days}h`));
+      const value = parseDurationOrDays(text);
       if (value !== undefined) return value;
       throw new FlagProblem(`--${name} takes a duration such as 5s or 500ms, not ${JSON.stringify(text)}`);
     }

@@ -1,5 +1,7 @@
 /** What Consul's clients are told when the state machine refuses a command or a read, whatever it was. */
+
 import type { Failure } from '@synod/coordination';
+import { FINISH_UPGRADE } from '@synod/coordination/versions/versions-module.ts';
 import { ConsulError, permissionDenied, serviceError } from './consul-error.ts';
 
 /** Users or roles have changed since the caller was identified. The listener identifies the caller again and repeats the request. */
@@ -22,10 +24,7 @@ export function refusalError(code: Failure['reason']['code']): ConsulError {
     case 'corrupt':
       return serviceError(code);
     case 'clusterVersionTooLow':
-      return new ConsulError(
-        500,
-        'some members run an older release, which does not know this request: upgrade all of them',
-      );
+      return new ConsulError(500, `this request waits for an upgrade: ${FINISH_UPGRADE}`);
     default:
       return new ConsulError(500, `the request failed: ${code}`);
   }

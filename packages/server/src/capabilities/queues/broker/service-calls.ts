@@ -3,7 +3,7 @@
 import { type Failure, MEMBER_CALLER } from '@synod/coordination';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import type { StateCommand, StateModule, StateResult } from '@synod/coordination/state/state-module.ts';
-import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
+import { FINISH_UPGRADE, versionsModule } from '@synod/coordination/versions/versions-module.ts';
 import * as host from '../../../host/service-calls.ts';
 import { UNAVAILABLE_AFTER_MS } from '../model/limits.ts';
 import { SqsError } from '../model/sqs-error.ts';
@@ -71,10 +71,7 @@ export function errorOf(failure: Failure | ServiceFailure): SqsError {
         'The alarm CORRUPT names this member. Use another one, and see `synod alarm list`.',
       );
     case 'clusterVersionTooLow':
-      return new SqsError(
-        'ServiceUnavailable',
-        'Queues begin when every member has run this release. Start or upgrade the others.',
-      );
+      return new SqsError('ServiceUnavailable', `This call waits for an upgrade: ${FINISH_UPGRADE}.`);
     default:
       return unavailable(code);
   }

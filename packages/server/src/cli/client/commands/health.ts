@@ -4,6 +4,7 @@ import { addAbortListener } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { leaderReasons, networkFigures } from '@synod/dashboard/glance/network-figures.ts';
+import { releaseSentences, wayBackSentences } from '@synod/dashboard/glance/upgrade.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { counted, countText, durationText, listText, UNKNOWN } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
@@ -130,10 +131,8 @@ function linesOf(context: OwnContext, verdict: HealthVerdict): string[] {
   ];
 }
 
-function releaseLines({ members = [] }: HealthVerdict): string[] {
-  const lines = [...Map.groupBy(members, ({ release }) => release)].flatMap(([release, running]) =>
-    release === undefined ? [] : `Release ${release} runs on ${listText(running.map(({ name }) => name))}.`,
-  );
+function releaseLines(verdict: HealthVerdict): string[] {
+  const lines = [...releaseSentences(verdict), ...wayBackSentences(verdict.upgrade)];
   return lines.length === 0 ? [] : ['', ...lines];
 }
 

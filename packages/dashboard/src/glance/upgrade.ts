@@ -1,0 +1,62 @@
+/** How far an upgrade has come, in the words of `synod upgrade status`, `synod health` and the dashboard. */
+import { counted, durationText, listText } from '../text/quantities.ts';
+import type { HealthVerdict } from './verdict.ts';
+
+export interface UpgradeVerdict {
+  readonly clusterVersion: number;
+  /** The latest cluster version that a member understands. */
+  readonly nextVersion: number;
+  /** The cluster version has not risen to `nextVersion`. */
+  readonly hasWayBack: boolean;
+  /** The names of the members and observers that hold the rise back. They run an earlier release, or are members that do not answer. */
+  readonly awaited: readonly string[];
+  /** Until the cluster version rises by itself, once nobody is awaited. Undefined: only `synod upgrade finish` raises it. */
+  readonly trialSecondsLeft?: number | undefined;
+  /** The features that need the rise. */
+  readonly waiting: readonly string[];
+  /** How many present observers understand each cluster version. */
+  readonly observers: Readonly<Record<number, number>>;
+}
+
+const NAMES_SHOWN = 8;
+
+/** The middle number of a release is its cluster version. */
+export function releaseOfVersion(clusterVersion: number): string {
+  return `0.${clusterVersion}`;
+}
+
+export function releaseSentences({ members = [], upgrade }: HealthVerdict): string[] {
+  return [
+    ...[...Map.groupBy(members, ({ release }) => release)].flatMap(([release, running]) =>
+      release === undefined ? [] : `Release ${release} runs on ${listText(running.map(({ name }) => name))}.`,
+    ),
+    ...Object.entries(upgrade?.observers ?? {}).map(
+      ([version, count]) =>
+        `Release ${releaseOfVersion(Number(version))} runs on ${counted(count, 'observer')}.`,
+    ),
+  ];
+}
+
+/** None if no upgrade is under way. */
+export function wayBackSentences(upgrade: UpgradeVerdict | undefined): string[] {
+  if (!upgrade?.hasWayBack) return [];
+  const { clusterVersion, nextVersion, waiting } = upgrade;
+  return [
+    `The way back to release ${releaseOfVersion(clusterVersion)} is open: the cluster version is still ${clusterVersion}.`,
+    `It rises to ${nextVersion} ${whenText(upgrade)}.`,
+    waiting.length === 0 ? 'No feature waits for that.' : `These wait for that: ${listText(waiting)}.`,
+  ];
+}
+
+export function awaitedText({ awaited, nextVersion }: UpgradeVerdict): string {
+  const more = awaited.length - NAMES_SHOWN;
+  const names = [...awaited.slice(0, NAMES_SHOWN), ...(more > 0 ? [`${more} more`] : [])];
+  return `release ${releaseOfVersion(nextVersion)} runs on ${listText(names)} too`;
+}
+
+function whenText(upgrade: UpgradeVerdict): string {
+  const { awaited, trialSecondsLeft: seconds } = upgrade;
+  const byItself = seconds === undefined ? '' : `, or by itself in ${durationText(seconds)}`;
+  if (awaited.length === 0) return `with \`synod upgrade finish\`${byItself}`;
+  return `${seconds === 0 ? 'as soon as' : 'after a trial, which begins when'} ${awaitedText(upgrade)}`;
+}
