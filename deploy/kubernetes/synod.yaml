@@ -162,6 +162,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            # A member that hangs cannot wait for its turn.
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 5

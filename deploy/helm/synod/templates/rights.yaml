@@ -20,7 +20,7 @@ rules:
     resources: [secrets]
     resourceNames: [{{ $name }}-admin{{ if not .Values.existingSecret }}, {{ $name }}-key{{ end }}]
     verbs: [get, patch]
-  # While no pod is ready, Kubernetes updates only one. That pod then deletes the outdated ones.
+  # An update may not reach a broken pod by itself. The members then delete that pod.
   - apiGroups: [""]
     resources: [pods]
     resourceNames: [{{ range until 7 }}{{ if . }}, {{ end }}{{ $name }}-{{ . }}{{ end }}]

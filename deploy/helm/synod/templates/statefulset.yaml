@@ -82,6 +82,9 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: NODE_NAME
               valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
+            # After a change of the template, the pod is ready only when it serves all that it served.
+            - name: POD_TEMPLATE
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['controller-revision-hash']" } }
             # For `kubectl exec POD -- synod health`.
             - { name: SYNOD_CREDENTIALS, value: /var/lib/synod/data/admin.env }
             {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
@@ -105,6 +108,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 30
+            # A member that hangs cannot wait for its turn.
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /readyz, port: set }
             periodSeconds: 3

@@ -49,9 +49,10 @@ export class Departures implements OtherGroups {
   }
 
   /** @param without this member, and those that may be restarting */
-  async mayRestart(without: readonly string[]): Promise<boolean> {
-    const supposed = await this.suppose(without);
-    return obstaclesToRestart(supposed, await this.suppose([], supposed.survey)).length === 0;
+  async mayRestart(without: readonly string[], survey: Survey): Promise<boolean> {
+    return (
+      obstaclesToRestart(await this.suppose(without, survey), await this.suppose([], survey)).length === 0
+    );
   }
 
   /** Resolves to sentences on why these members must not be replaced now. */

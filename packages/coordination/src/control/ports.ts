@@ -54,6 +54,8 @@ export interface OwnAccount {
   readonly trial?: { readonly version: number; readonly leftMs: number | undefined };
   /** Those that it can give an account of. A witness has none. */
   readonly capabilities: readonly string[];
+  /** Those of them that it does not serve now, although their groups may work. Releases before 0.12 do not say. */
+  readonly unserved?: readonly string[];
   /** The values of the flags that all members should agree on. */
   readonly flags: Readonly<Record<string, string>>;
   readonly findings: readonly OwnFinding[];

@@ -32,7 +32,8 @@ export class Tasks {
     inBackground(loop());
   }
 
-  private async run(task: string, work: () => unknown): Promise<void> {
+  /** Runs the work once. Never rejects, except for a bug. */
+  async run(task: string, work: () => unknown): Promise<void> {
     try {
       await work();
       this.troubles.delete(task);

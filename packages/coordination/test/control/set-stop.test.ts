@@ -1,6 +1,7 @@
 /** When a member of a set stops although it gets no turn. The world `operations` has the turns. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { RestartTurns } from '../../src/control/managed/restart-turn.ts';
 import { ALL_STOP_MS, SetStop } from '../../src/control/managed/set-departure.ts';
 
 const MEMBERS = ['0', '1', '2'].map((id) => ({ id, isLearner: false }));
@@ -10,11 +11,14 @@ async function waits(sizes: readonly (number | undefined)[], others: object | un
   let nowMs = 0;
   const directory = { list: () => MEMBERS, member: () => MEMBERS[2], standing: () => 'member' };
   const ports = {
-    cluster: { service: { memberId: '2' }, machine: { directory } },
+    cluster: { service: { memberId: '2' }, machine: { directory, state: () => ({ recordOf() {} }) } },
     members: { ask: async (id: string) => (id === '2' ? { isStopping: true } : others) },
     nowMs: () => nowMs,
   };
-  const stop = new SetStop({ claimStop: (isTurn: () => boolean) => isTurn() } as never);
+  const stop = new SetStop({
+    claimStop: (isTurn: () => boolean) => isTurn(),
+    turns: new RestartTurns(),
+  } as never);
   const found = [];
   for (const size of sizes) {
     found.push(await stop.look({ ports } as never, { size, numberOf: ({ id }) => Number(id) }, true));

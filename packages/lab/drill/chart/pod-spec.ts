@@ -55,6 +55,7 @@ export interface Probe {
   readonly timeoutSeconds: number;
   readonly successThreshold: number;
   readonly failureThreshold: number;
+  readonly terminationGracePeriodSeconds?: number;
 }
 
 export interface Volume {
@@ -95,7 +96,7 @@ const IMPLEMENTED = [
   'containers.envFrom.(secretRef|configMapRef).\\w+',
   'containers.volumeMounts.(name|mountPath|readOnly)',
   'containers.lifecycle.preStop.(sleep.seconds|exec.command)',
-  `${PROBE}.(httpGet.(path|port|scheme=HTTP)|(initialDelay|period|timeout)Seconds|\\w+Threshold)`,
+  `${PROBE}.(httpGet.(path|port|scheme=HTTP)|(initialDelay|period|timeout|terminationGracePeriod)Seconds|\\w+Threshold)`,
   `volumes.(name|emptyDir.\\w+|persistentVolumeClaim.claimName|secret.(secretName|defaultMode|${SOURCE}))`,
   `volumes.projected.(defaultMode|sources.(secret|configMap).${SOURCE})`,
   'volumes.projected.sources.(serviceAccountToken.(path|expirationSeconds)|downwardAPI.items.(path|fieldRef.\\w+))',

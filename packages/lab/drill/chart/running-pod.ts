@@ -166,7 +166,10 @@ export class RunningPod {
     const restart = async (kind: string): Promise<void> => {
       if (this.isTerminating) return;
       this.fault(`has failed its ${kind} probe`);
-      await this.stopContainer(this.pod.spec.terminationGracePeriodSeconds);
+      const probe = kind === 'liveness' ? livenessProbe : startupProbe;
+      await this.stopContainer(
+        probe?.terminationGracePeriodSeconds ?? this.pod.spec.terminationGracePeriodSeconds,
+      );
     };
     const followReadiness = async (): Promise<void> => {
       for await (const isReady of this.verdicts(readinessProbe, container)) {

@@ -25,7 +25,6 @@ import {
 } from '@synod/coordination';
 import { askForRole } from '@synod/coordination/control/managed/admission.ts';
 import type { AutopilotSettings } from '@synod/coordination/control/managed/autopilot.ts';
-import { isTurnToRestart } from '@synod/coordination/control/managed/restart-turn.ts';
 import { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
 import type { RecoveryCoordinator } from '@synod/coordination/control/recovery/coordinator.ts';
 import { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
@@ -287,7 +286,9 @@ export class ManagedMachine extends PilotingMember {
       await Promise.race([askForRole(control!.ports, this.autopilotSettings.voters), ended]);
     else
       await Promise.race([
-        settings.follow(control!, (version) => Promise.race([isTurnToRestart(control!, version), ended])),
+        settings.follow(control!, (version) =>
+          Promise.race([settings.turns.isTurnForSettings(control!, version), ended]),
+        ),
         ended,
       ]);
   }

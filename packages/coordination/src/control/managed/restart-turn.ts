@@ -1,45 +1,92 @@
-/** Decides whether a member may restart now, so that new settings and releases reach one member at a time (MC5). */
+/** Gathers the facts for `TurnRule` at a member, and watches whether the member serves again after a change (MC5, MC15). */
 
-import { majoritySize } from '@synod/consensus';
-import { isPlainLearner } from '../../state/values.ts';
+import { keyspaceModule } from '../../keyspace/keyspace-module.ts';
+import { isPlainLearner, key } from '../../state/values.ts';
 import type { MemberControl } from '../member-control.ts';
 import type { ControlPorts } from '../ports.ts';
+import { takeSurvey } from '../survey.ts';
+import { isServedElsewhere, lacksOf } from './lacks.ts';
 import { type StandingMember, standingsOf } from './standings.ts';
+import { type TurnMember, TurnRule, UPGRADE_TURN_KEY } from './turn-rule.ts';
 
-/** With fewer voters, every restart is a pause. */
-const VOTERS_WITH_SPARE = 3;
+/** An election or a failover ends within this time. What no member serves for longer was not lost by this member's change. */
+const OUTAGE_MS = 15_000;
 /** Observers take turns by the clock, so that they need not ask each other. More than OBSERVER_TURNS_MAX share turns. */
 const OBSERVER_TURN_MS = 5_000;
 const OBSERVER_TURNS_MAX = 30;
 
-/** For the settings of this version. */
-export async function isTurnToRestart(control: MemberControl, version: number): Promise<boolean> {
-  const members = await standingsOf(control.ports);
-  // The settings may just have been taken back.
-  if (members.some(({ standing }) => (standing?.version ?? 0) > version)) return false;
-  // Settings go no further once they have failed at a member that agreed to them.
-  if (members.some(({ standing }) => standing?.failure !== undefined && !standing.wasAway)) return false;
-  return await isTurn(control, members);
+/** It outlasts the restarts within a process. */
+export class RestartTurns {
+  /** What the member did not serve at its last turn. A change need not mend that. */
+  lacks: readonly string[] = [];
+  /** See `TurnStanding`. */
+  lost: readonly string[] = [];
+  private rule: TurnRule | undefined;
+  private outageSinceMs: number | undefined;
+
+  /** For the settings of this version. */
+  async isTurnForSettings(control: MemberControl, version: number): Promise<boolean> {
+    const members = await standingsOf(control.ports);
+    // The settings may just have been taken back.
+    if (members.some(({ standing }) => (standing?.version ?? 0) > version)) return false;
+    // Settings go no further once they have failed at a member that agreed to them.
+    if (members.some(({ standing }) => standing?.failure !== undefined && !standing.wasAway)) return false;
+    return await this.isTurn(control, members);
+  }
+
+  /** The member must report `isRestarting` before it asks for the standings. */
+  async isTurn({ ports, departures }: MemberControl, members: readonly StandingMember[]): Promise<boolean> {
+    const { machine, service } = ports.cluster;
+    const self = service.memberId;
+    let lacks = this.lacks;
+    this.rule ??= new TurnRule(ports.nowMs);
+    const wait = await this.rule.ask(self, turnMembers(members), async (without) => {
+      const survey = await takeSurvey(ports);
+      lacks = lacksOf(survey, self);
+      const isBroken = (id: string): boolean =>
+        lacksOf(survey, id).some((lack) => isServedElsewhere(survey, lack));
+      return {
+        isSafe: await departures.mayRestart(without, survey),
+        broken: survey.listed.flatMap(({ id }) => (isBroken(id) ? id : [])),
+      };
+    });
+    // The survey has brought the state up to date. It may have taken seconds, in which a voter that it counts on was removed.
+    const isOutdated = members.some(({ id, isLearner }) => !isLearner && !machine.directory.member(id));
+    const isUpgrading = machine.state(keyspaceModule).recordOf(key(UPGRADE_TURN_KEY)) !== undefined;
+    if (wait !== undefined || isOutdated || isUpgrading) return false;
+    if (this.lost.length === 0) this.lacks = lacks;
+    this.rule = undefined;
+    return true;
+  }
+
+  /** The member starts with other settings or another release. */
+  changed(): void {
+    this.lost = ['anything'];
+    this.outageSinceMs = undefined;
+  }
+
+  /** Call it often while the member serves. Once nothing is lost, a later failure does not count. */
+  async watch(ports: ControlPorts): Promise<void> {
+    const self = ports.cluster.service.memberId;
+    // Nobody waits for an observer.
+    if (!ports.cluster.machine.directory.member(self)) this.lost = [];
+    const { lost } = this;
+    if (lost.length === 0) return;
+    const survey = await takeSurvey(ports);
+    if (this.lost !== lost || !survey.groups[0]!.current.some(({ id }) => id === self)) return;
+    const lacks = lacksOf(survey, self);
+    const missing = lacks.filter((lack) => !this.lacks.includes(lack));
+    const isOutage = !missing.some((lack) => isServedElsewhere(survey, lack));
+    this.outageSinceMs = isOutage ? (this.outageSinceMs ?? ports.nowMs()) : undefined;
+    this.lost = ports.nowMs() - (this.outageSinceMs ?? ports.nowMs()) < OUTAGE_MS ? missing : [];
+    if (this.lost.length === 0) this.lacks = lacks;
+  }
 }
 
-/** The member must report `isRestarting` before it asks for the standings. Then at least one of two that ask at once sees the other. */
-export async function isTurn(
-  { ports, departures }: MemberControl,
-  members: readonly StandingMember[],
-): Promise<boolean> {
-  const self = ports.cluster.service.memberId;
-  if (members.some((one) => one.id !== self && !isPlainLearner(one) && one.standing?.isRestarting))
-    return false;
-  const voters = members.filter(({ isLearner }) => !isLearner);
-  const others = voters.filter(({ id, standing }) => id !== self && standing !== undefined);
-  if (voters.length < VOTERS_WITH_SPARE) return others.length >= voters.length - 1;
-  if (others.length < majoritySize(voters.length)) return false;
-  // A member that gives no standing may be about to restart too, also if it still reports.
-  const mayRestart = await departures.mayRestart(
-    members.flatMap(({ id, standing }) => (id === self || standing === undefined ? id : [])),
-  );
-  // The questions may take seconds, in which a voter that they count on may be removed.
-  return mayRestart && voters.every(({ id }) => ports.cluster.machine.directory.member(id) !== undefined);
+export function turnMembers(members: readonly StandingMember[]): TurnMember[] {
+  return members
+    .filter((member) => !isPlainLearner(member))
+    .map(({ id, isLearner, standing }) => ({ id, isVoter: !isLearner, standing }));
 }
 
 /** An observer takes settings only after all members that run have taken them. */

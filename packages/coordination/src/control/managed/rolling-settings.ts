@@ -6,6 +6,7 @@ import { assert, majoritySize } from '@synod/consensus';
 import { type ClusterSettings, type ClusterSetup, setupModule } from '../../setup/setup-module.ts';
 import type { MemberControl } from '../member-control.ts';
 import { type ControlLog, type ControlPorts, ControlRefusal, submit } from '../ports.ts';
+import { RestartTurns } from './restart-turn.ts';
 import { MANAGED, type ManagedStanding, standingsOf } from './standings.ts';
 
 /** These are no flags of `synod start`, and a change needs no restart. */
@@ -38,6 +39,7 @@ export class RollingSettings {
   seen: ClusterSetup | undefined;
   /** The process waits for a turn to end. It takes new settings at its next start. */
   isStopping = false;
+  readonly turns = new RestartTurns();
   private readonly ports: SettingsPorts;
   private wantsTurn = false;
   private claimsStop = false;
@@ -120,6 +122,7 @@ export class RollingSettings {
     const { log, restart, record, recorded } = this.ports;
     assert(this.wantsTurn, 'MC5: a member that restarts says so');
     log.info('restarting with the new settings of the cluster');
+    this.turns.changed();
     const failure = await restart(setup.settings);
     if (failure === undefined) {
       this.unusable = undefined;
@@ -165,6 +168,7 @@ export class RollingSettings {
       ...this.ports.describe(),
       isBehind: this.isBehind,
       isRestarting: this.wantsTurn || this.claimsStop || !this.ports.isServing(),
+      lost: this.turns.lost,
       isStopping: this.isStopping,
       failure: this.failure,
       wasAway: this.unusable?.wasAway,

@@ -4,7 +4,6 @@ import type { MemberFacts } from '../../state/values.ts';
 import type { MemberControl } from '../member-control.ts';
 import { type ControlPorts, ControlRefusal } from '../ports.ts';
 import { type Remedies, removeDead, removeMember } from './admission.ts';
-import { isTurn } from './restart-turn.ts';
 import type { RollingSettings } from './rolling-settings.ts';
 import { type StandingMember, standingsOf } from './standings.ts';
 
@@ -58,7 +57,7 @@ export class SetStop {
       const members = await standingsOf(control.ports);
       this.allStopSinceMs = allStop(members) ? (this.allStopSinceMs ?? nowMs()) : undefined;
       const isOver = nowMs() - (this.allStopSinceMs ?? nowMs()) >= ALL_STOP_MS;
-      return isOver || (!leaves && (await isTurn(control, members)));
+      return isOver || (!leaves && (await this.settings.turns.isTurn(control, members)));
     });
     return mayStop ? undefined : leaves ? 'removal' : 'turn';
   }

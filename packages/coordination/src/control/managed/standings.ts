@@ -3,6 +3,7 @@ import type { ClusterSettings } from '../../setup/setup-module.ts';
 import type { MemberFacts } from '../../state/values.ts';
 import type { ControlPorts } from '../ports.ts';
 import { question } from '../questions.ts';
+import type { TurnStanding } from './turn-rule.ts';
 
 /** For a question that another member answers from its memory. */
 export const STANDING_MS = 3_000;
@@ -19,15 +20,13 @@ export const MANAGED = {
   standings: question<object, StandingMember[]>('managed-standings', 2 * STANDING_MS),
 };
 
-export interface ManagedStanding {
+export interface ManagedStanding extends TurnStanding {
   /** Of the newest setup that the member has taken up. */
   readonly version: number;
   /** It still runs with earlier settings. */
   readonly isBehind: boolean;
   /** The pin of the authority that signed its certificates. */
   readonly pin: string;
-  /** It is about to restart, or does not serve yet. */
-  readonly isRestarting: boolean;
   /** It is of a set, and was asked to stop. */
   readonly isStopping?: boolean;
   /** Why it could not start with the cluster's settings. */

@@ -136,6 +136,11 @@ export class Postgres implements RunningCapability {
     );
   }
 
+  isServed(): boolean {
+    const { role, failsLogins } = this.running?.router.supervisor.report() ?? {};
+    return (role === 'primary' || role === 'standby') && !failsLogins;
+  }
+
   async beforeBackup(): Promise<void> {
     await this.running?.router.supervisor.renewBaseCopy();
   }

@@ -89,14 +89,20 @@ async function start(
   return member;
 }
 
-function keepUpdatesGoing(set: MemberSet, answers: () => SetPortAnswers, log: Log): void {
+function keepUpdatesGoing(
+  { statefulSet, number: self }: MemberSet,
+  answers: () => SetPortAnswers,
+  log: Log,
+): void {
+  if (statefulSet === undefined) return;
   let wasReady = true;
   new Tasks(NODE_RUNTIME, log).repeat('look for outdated pods', SET_UPDATE_MS, async () => {
     const isReady = (await answers().unreadiness()) === undefined;
     const isStuck = !isReady && !wasReady;
     wasReady = isReady;
-    const deleted = isStuck ? await set.statefulSet?.unblockUpdate(set.nameOf(set.number)) : undefined;
-    if (deleted?.length) log.warn(`deleted the outdated pods ${deleted.join(', ')}, because no pod is ready`);
+    const deleted = await statefulSet.unblockUpdate({ self, isStuck });
+    if (deleted.length > 0)
+      log.warn(`deleted the outdated pods ${deleted.join(', ')}, because they are not ready`);
   });
 }
 

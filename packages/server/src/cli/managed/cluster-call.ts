@@ -60,7 +60,7 @@ export async function changeCluster(
     if (performance.now() - progressMs > STANDSTILL_MS_MAX)
       throw new CommandFailure(
         EXIT_FAILED,
-        `the change is stored, but is not in force at ${[...waiting.values()].join(', ')}. A member restarts only when the others can do without it: see \`synod health\``,
+        `the change is stored, but is not in force at ${[...waiting.values()].join(', ')}. A member restarts only when the others can do without it, and the last one serves everything again: see \`synod health\``,
       );
     await delay(POLL_MS);
     // The only endpoint may be the member that restarts.
@@ -85,7 +85,7 @@ export async function changeCluster(
           `${name} cannot start with the new settings. ${state}. The cause: ${standing.failure}`,
         );
       }
-      if (standing.isBehind || !waiting.delete(id)) continue;
+      if (standing.isBehind || standing.lost?.length || !waiting.delete(id)) continue;
       progressMs = performance.now();
       terminal.error(`${name} has taken the change.\n`);
       for (const conflict of standing.conflicts) terminal.error(`Warning: ${name}: ${conflict}\n`);

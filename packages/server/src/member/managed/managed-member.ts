@@ -8,6 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
 import { Tasks } from '@synod/coordination/control/task.ts';
+import { listText } from '@synod/coordination/order/list-text.ts';
 import {
   type ClusterSettings,
   type ClusterSetup,
@@ -109,12 +110,23 @@ export class ManagedMember {
     await this.startWith(home.record.setup.settings);
     this.tasks.repeat('renew its certificates', UPKEEP_MS, () => this.renewCertificates());
     this.tasks.repeat('follow the setup of the cluster', UPKEEP_MS, () => this.isServing && this.follow());
+    this.tasks.repeat(
+      'check what it serves',
+      UPKEEP_MS,
+      () => this.isServing && this.settings.turns.watch(this.control.ports),
+    );
     this.tasks.repeat('run autopilot', UPKEEP_MS, () => this.isServing && this.role.steer());
     this.tasks.repeat(
       'go on with the rotation of secrets',
       UPKEEP_MS,
       () => this.isServing && this.role.rotate(),
     );
+  }
+
+  /** Continues the word "it". Undefined: the member serves all that it served before its last change. */
+  get loss(): string | undefined {
+    const { lost } = this.settings.turns;
+    return lost.length === 0 ? undefined : `has not served ${listText(lost)} since its last change`;
   }
 
   /** As `RunningMember.connect`. */
@@ -168,6 +180,7 @@ export class ManagedMember {
       home,
       admitsByKey: given.isOfSet === true,
       settings: () => autopilotSettings(this.newestSettings),
+      turns: this.settings.turns,
     });
     this.settings.attach(control.ports);
     this.isServing = false;
@@ -274,6 +287,11 @@ export class ManagedMember {
       yield degraded(`It cannot ${task}: ${reason}.`, 'Remove the cause. It tries again by itself.');
     if (this.host.service.isLearner)
       yield degraded('It has joined, and does not vote yet.', '`synod health --wait` waits for it.');
+    if (this.loss !== undefined)
+      yield degraded(
+        `It ${this.loss}, so no other member restarts.`,
+        '`synod health --wait` waits for it. If it lasts, read its log, and correct or take back the change.',
+      );
     if (failure !== undefined)
       yield degraded(
         `It cannot start with the cluster’s settings: ${failure}`,

@@ -32,6 +32,8 @@ export interface HomeRecord extends MemberPlace {
   readonly restoredFrom?: string | undefined;
   /** Only in a set. `left`: it ran until the cluster had taken over all its data. */
   readonly removal?: 'left' | 'removed';
+  /** Only in a set: a hash of the last release and command line that served, and `RestartTurns.lacks`. */
+  readonly proven?: { readonly start: string; readonly lacks: readonly string[] };
   /** Secret. Keys for rotations that may yet begin. */
   readonly offeredKeys?: readonly string[] | undefined;
   /** The authorities are the newest that the member has seen. The settings are the newest with which it could start. */

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isSpare } from '@synod/coordination';
 import { askForRole } from '@synod/coordination/control/managed/admission.ts';
 import { Autopilot, type AutopilotSettings } from '@synod/coordination/control/managed/autopilot.ts';
-import { isObserversTurn, isTurnToRestart } from '@synod/coordination/control/managed/restart-turn.ts';
+import { isObserversTurn, type RestartTurns } from '@synod/coordination/control/managed/restart-turn.ts';
 import { MANAGED, TRIAL_MS } from '@synod/coordination/control/managed/standings.ts';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
 import type { Capability } from '../../host/contract/capability.ts';
@@ -40,13 +40,22 @@ interface RoleParts {
   /** Whether `cluster.key` counts as a join token. */
   readonly admitsByKey: boolean;
   readonly settings: () => AutopilotSettings;
+  readonly turns: RestartTurns;
 }
 
 export function takeRole(parts: RoleParts): ManagedRole {
   return parts.home.record.observes === undefined ? memberRole(parts) : observerRole(parts);
 }
 
-function memberRole({ capabilities, host, control, home, admitsByKey, settings }: RoleParts): ManagedRole {
+function memberRole({
+  capabilities,
+  host,
+  control,
+  home,
+  admitsByKey,
+  settings,
+  turns,
+}: RoleParts): ManagedRole {
   const { ports } = control;
   const spareCount = (): number => ports.cluster.machine.directory.list().filter(isSpare).length;
   const { observe } = new AutopilotDesk(host, settings, spareCount);
@@ -65,7 +74,7 @@ function memberRole({ capabilities, host, control, home, admitsByKey, settings }
     },
     steer: () => autopilot.steer(),
     rotate: () => rotation.advance(),
-    isTurnToRestart: (version) => isTurnToRestart(control, version),
+    isTurnToRestart: (version) => turns.isTurnForSettings(control, version),
     restartText:
       'It restarts as soon as the others can do without it, unless the settings have failed at one of them.',
   };

@@ -53,6 +53,9 @@ export function controlPorts({
         leftMs: Number.isFinite(trialLeftMs()) ? trialLeftMs() : undefined,
       },
       capabilities: config.isWitness ? [] : [...capabilities().keys()],
+      unserved: [...capabilities()].flatMap(([name, running]) =>
+        running.isServed?.() === false ? name : [],
+      ),
       flags: config.sharedFlags ?? {},
       findings: await (await import('../health/own-findings.ts')).ownFindings(host, triesWrites),
       refusals: transport.recentRefusals,

@@ -1,4 +1,5 @@
 /** Runs a managed member in a set. It follows the size and the command line, and stops only when the others can do without it. */
+import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -13,6 +14,7 @@ import {
 import { greetOthers } from '@synod/coordination/control/managed/set-entry.ts';
 import { Tasks } from '@synod/coordination/control/task.ts';
 import { setupModule } from '@synod/coordination/setup/setup-module.ts';
+import { releaseVersion } from '../../../base/release/release-version.ts';
 import { NODE_RUNTIME } from '../../../base/runtime/runtime.ts';
 import type { HealthFinding } from '../../../host/health.ts';
 import { unreadiness } from '../../../host/readiness.ts';
@@ -43,6 +45,8 @@ export class SetMember implements SetPortAnswers {
   private readonly parts: SetMemberParts;
   private readonly member: ManagedMember;
   private readonly tasks: Tasks;
+  /** Of the release and the command line. The chart adds its template's hash, which also covers the image and the resources. */
+  private readonly startHash: string;
   private isReady = false;
   private hasGivenOptions = false;
   /** As this member last read it. Only the leader keeps it current. */
@@ -58,6 +62,11 @@ export class SetMember implements SetPortAnswers {
       ...parts,
       tuning: { ...tuning, onHost: ({ checks }) => void checks.ofMember.push(() => this.findings()) },
     });
+    const { arguments: words, environment } = parts.given.sources;
+    this.startHash = hash('sha256', JSON.stringify([releaseVersion(), words, environment['POD_TEMPLATE']]));
+    const { turns } = this.member.settings;
+    turns.lacks = home.record.proven?.lacks ?? [];
+    if (home.record.proven?.start !== this.startHash) turns.changed();
     this.failed = this.member.failed;
     this.ready = this.member.ready.then(() => {
       this.isReady = true;
@@ -77,6 +86,7 @@ export class SetMember implements SetPortAnswers {
     tasks.repeat('take the options of its command line into the settings', UPKEEP_MS, () =>
       this.giveOptions(),
     );
+    tasks.repeat('note that it serves', UPKEEP_MS, () => this.noteProof());
     tasks.repeat('follow the size of the set', SET_LOOK_MS, () => this.followSize());
     tasks.repeat('keep the secrets of the set current', UPKEEP_MS, () => this.keepSecrets());
     tasks.repeat('get the new secrets of the cluster', SET_LOOK_MS, () => this.catchUpWithRotation());
@@ -94,7 +104,9 @@ export class SetMember implements SetPortAnswers {
   }
 
   async unreadiness(): Promise<string | undefined> {
-    return this.isServing ? await unreadiness(this.member.host) : 'this member does not serve yet';
+    if (!this.isServing) return 'this member does not serve yet';
+    const { host, loss } = this.member;
+    return (await unreadiness(host)) ?? (loss && `this member ${loss}: see \`synod health\``);
   }
 
   /** The member goes on serving meanwhile. */
@@ -117,6 +129,7 @@ export class SetMember implements SetPortAnswers {
   async stop(): Promise<void> {
     this.tasks.isStopped = true;
     await this.member.stop();
+    await this.tasks.run('note that it serves', () => this.noteProof());
   }
 
   private get isServing(): boolean {
@@ -131,6 +144,14 @@ export class SetMember implements SetPortAnswers {
 
   private get members() {
     return this.member.control?.ports.cluster.machine.directory.list() ?? [];
+  }
+
+  /** The next start with the same release and command line is no change, so it is ready without waiting for every capability. */
+  private noteProof(): void {
+    const { home } = this.parts;
+    const { lost, lacks } = this.member.settings.turns;
+    const proven = { start: this.startHash, lacks };
+    if (lost.length === 0 && !isDeepStrictEqual(proven, home.record.proven)) home.update({ proven });
   }
 
   /** Once for each start, so that members with different command lines do not undo each other's changes for ever. */

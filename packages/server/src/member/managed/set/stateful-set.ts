@@ -4,6 +4,11 @@ import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { text as textOf } from 'node:stream/consumers';
+import {
+  type PodFacts,
+  podsToReplace,
+  type SetPods,
+} from '@synod/coordination/control/managed/set-update.ts';
 import { refuse } from '../../../base/flags/config-problem.ts';
 
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -27,8 +32,18 @@ interface Described {
   };
 }
 
+interface Pod extends Described {
+  readonly status: { readonly conditions?: readonly { readonly type: string; readonly status: string }[] };
+}
+
 interface StatefulSetObject {
-  readonly spec: { readonly replicas: number };
+  readonly spec: {
+    readonly replicas: number;
+    readonly updateStrategy: {
+      readonly type: string;
+      readonly rollingUpdate?: { readonly partition?: number };
+    };
+  };
   /** The API server leaves out a zero. */
   readonly status: Partial<Record<'replicas' | 'readyReplicas' | 'updatedReplicas', number>> & {
     readonly updateRevision?: string;
@@ -60,25 +75,33 @@ export class StatefulSet {
     return (await this.call<StatefulSetObject>(this.ownPath)).spec.replicas;
   }
 
-  /**
-   * Kubernetes updates the next pod only when the last one is ready, and no pod is ready without the others. So a correction, as of a
-   * wrong image, would reach only one pod. If this pod has the newest template and none is ready, it deletes the outdated ones.
-   * Resolves to their names.
-   */
-  async unblockUpdate(ownName: string): Promise<string[]> {
+  /** Deletes the pods of `podsToReplace`, and resolves to their names. */
+  async unblockUpdate(own: Pick<SetPods, 'self' | 'isStuck'>): Promise<string[]> {
     const { spec, status } = await this.call<StatefulSetObject>(this.ownPath);
-    if (status.readyReplicas || status.updatedReplicas === status.replicas) return [];
-    const pathOf = (name: string): string => `/api/v1/namespaces/${this.namespace}/pods/${name}`;
-    const names = Array.from({ length: spec.replicas }, (_, number) => `${this.name}-${number}`);
-    const pods = await Promise.all(names.map((name) => this.call<Described>(pathOf(name)).catch(() => [])));
-    const found = pods.flat().map(({ metadata }) => metadata);
-    const current = found.filter(
-      ({ labels }) => labels?.['controller-revision-hash'] === status.updateRevision,
+    const { replicas: size, updateStrategy } = spec;
+    if (status.readyReplicas === size || status.updatedReplicas === status.replicas) return [];
+    const pathOf = (number: number): string =>
+      `/api/v1/namespaces/${this.namespace}/pods/${this.name}-${number}`;
+    const found = await Promise.all(
+      Array.from({ length: size }, (_, number) => this.call<Pod>(pathOf(number)).catch(() => undefined)),
     );
-    if (!current.some(({ name }) => name === ownName)) return [];
-    const outdated = found.filter((pod) => !current.includes(pod) && pod.deletionTimestamp === undefined);
-    for (const { name, uid } of outdated) await this.call(pathOf(name), 'DELETE', { preconditions: { uid } });
-    return outdated.map(({ name }) => name);
+    const firstUpdated =
+      updateStrategy.type === 'OnDelete' ? size : (updateStrategy.rollingUpdate?.partition ?? 0);
+    const factsOf = ({ metadata, status: { conditions } }: Pod, number: number): PodFacts => ({
+      number,
+      isUpdated:
+        number < firstUpdated || metadata.labels?.['controller-revision-hash'] === status.updateRevision,
+      isReady: conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true,
+      isTerminating: metadata.deletionTimestamp !== undefined,
+    });
+    const numbers = podsToReplace({
+      ...own,
+      size,
+      pods: found.flatMap((pod, at) => (pod ? factsOf(pod, at) : [])),
+    });
+    for (const number of numbers)
+      await this.call(pathOf(number), 'DELETE', { preconditions: { uid: found[number]!.metadata.uid } });
+    return numbers.map((number) => `${this.name}-${number}`);
   }
 
   async zoneOf(node: string): Promise<string | undefined> {
