@@ -87,6 +87,10 @@ const CLIENT_COMMANDS = {
   ...commandsOf(() => import('./client/commands/move-leader.ts'), {
     'move-leader': ['moveLeader', 'transfer leadership to another member'],
   }),
+  ...commandsOf(() => import('./upgrade/switch-commands.ts'), {
+    'upgrade apply': ['upgradeApply', 'take this machine to this release, in its turn'],
+    'upgrade rollback': ['upgradeRollback', 'take this machine back to the release before'],
+  }),
   ...commandsOf(() => import('./upgrade/trial-commands.ts'), {
     'upgrade status': ['upgradeStatus', 'show who runs which release'],
     'upgrade finish': ['upgradeFinish', 'end the trial of a release, and with it the way back'],

@@ -1,6 +1,6 @@
 /** `synod service install`: writes the unit of systemd for a managed member or an agent. */
 
-import { existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { ConfigFailure, refuse } from '../../base/flags/config-problem.ts';
 import { pathWithHome, usualDirectory } from '../../base/flags/home-path.ts';
@@ -8,6 +8,7 @@ import { MemberHome } from '../../member/managed/member-home.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../terminal/process/exit-codes.ts';
 import { type LastStart, lastStartIn } from '../../terminal/process/last-start.ts';
 import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
+import { commandText, ownProgram, unitWord } from './unit-words.ts';
 
 interface ServiceOptions {
   readonly dataDir?: string;
@@ -69,15 +70,7 @@ function unitFor(directories: readonly string[]): { name: string; text: string; 
 }
 
 function unitText(directory: string, { command, flags, workingDirectory, uid, gid }: LastStart): string {
-  const program = [
-    process.execPath,
-    realpathSync(process.argv[1]!),
-    command,
-    `--data-dir=${directory}`,
-    ...flags,
-  ]
-    .map((word) => unitWord(word).replaceAll('$', '$$$$'))
-    .join(' ');
+  const program = commandText([...ownProgram(), command, `--data-dir=${directory}`, ...flags]);
   // A signal has no answer, so a wrong file is found before it.
   const reload = `ExecReload=${program} --validate\nExecReload=/bin/kill -HUP $MAINPID\n`;
   return `${MARK}
@@ -117,9 +110,4 @@ ProtectKernelTunables=yes
 [Install]
 WantedBy=multi-user.target
 `;
-}
-
-/** systemd takes JSON's escapes in quotation marks, and gives % a meaning of its own. */
-function unitWord(text: string): string {
-  return /^[\w./=:,@+-]+$/.test(text) ? text : JSON.stringify(text).replaceAll('%', '%%');
 }

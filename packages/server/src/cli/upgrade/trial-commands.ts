@@ -74,10 +74,13 @@ export const upgradeFinish = clientCommand({
 });
 
 /** Prefers the answer of a member that knows of trials. */
-export async function askUpgrade(client: EtcdClient): Promise<HealthVerdict> {
+export async function askUpgrade(
+  client: EtcdClient,
+  without: readonly string[] = [],
+): Promise<HealthVerdict> {
   const verdict = await askHealth(
     client,
-    { without: [] },
+    { without },
     undefined,
     (one) => seesLeader(one) && one?.upgrade !== undefined,
   );

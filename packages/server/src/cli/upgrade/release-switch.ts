@@ -1,0 +1,196 @@
+/** Takes one unit to another release, or leaves it on the one that it had. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { CallFailure } from '@synod/client/call-failure.ts';
+import { mayPass } from '@synod/client/patience.ts';
+import { releaseOfVersion } from '@synod/dashboard/glance/upgrade.ts';
+import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
+import { durationText } from '@synod/dashboard/text/quantities.ts';
+import { CommandFailure } from '../../terminal/commands/command-failure.ts';
+import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
+import { isSameProgram, type Program, releaseOf, type SystemdUnit, type UnitState } from './systemd-unit.ts';
+import { lossOf, releaseIn, type UpgradedMember } from './upgraded-member.ts';
+
+export interface SwitchParts {
+  readonly unit: SystemdUnit;
+  /** Undefined: the unit is an agent's. */
+  readonly member: UpgradedMember | undefined;
+  readonly patienceMs: number;
+  /** It takes no turn, and does not switch back. */
+  readonly isForced: boolean;
+  readonly tell: (text: string) => void;
+}
+
+const POLL_MS = 500;
+/** A release must serve for this long. Otherwise one that exits at its first request would pass. */
+const SETTLE_MS = 3_000;
+
+export class ReleaseSwitch {
+  private readonly parts: SwitchParts;
+  private readonly title: string;
+  private told = '';
+
+  constructor(parts: SwitchParts) {
+    this.parts = parts;
+    this.title = parts.member?.name ?? 'The agent';
+  }
+
+  /**
+   * Resolves to a sentence on the result. Rejects with CommandFailure or CallFailure.
+   * @param former where a later rollback goes
+   */
+  async to(target: Program, former: Program | undefined): Promise<string> {
+    const { unit, member, isForced } = this.parts;
+    const release = await releaseOf(target);
+    const { isReady } = await unit.state();
+    const isChange = !isSameProgram(unit.program, target);
+    // A member that does not run needs no turn, and its cluster may have no majority.
+    const first = isReady && !isForced ? await this.persistently(() => member?.verdict()) : await this.look();
+    const runs = (first && releaseIn(first, this.title)) ?? release;
+    if (isReady && !isChange && runs === release) return `${this.title} runs release ${release} already.`;
+    this.refuseIfClosed(release, first);
+    try {
+      const before = isReady && !isForced ? await this.takeTurn() : first;
+      const trouble = await this.restart(target, former, release, before);
+      if (trouble === undefined) return `${this.title} runs release ${release}.`;
+      const back = isChange ? unit.program : unit.former;
+      // A member that was down before may only lack a majority now.
+      const isNoWorse = !isReady && !(await unit.state()).isDown;
+      const stays = back === undefined || isSameProgram(back, target) || isForced || isNoWorse;
+      const outcome = stays ? 'It stays on that release.' : await this.switchBack(back, former, before);
+      throw new CommandFailure(
+        EXIT_FAILED,
+        `${this.title} does not work with release ${release}. ${outcome}\nThe cause: ${trouble}`,
+      );
+    } finally {
+      await member?.endTurn();
+    }
+  }
+
+  /** Resolves to a sentence on the result. */
+  private async switchBack(
+    back: Program,
+    former: Program | undefined,
+    before: HealthVerdict | undefined,
+  ): Promise<string> {
+    try {
+      const release = await releaseOf(back);
+      this.refuseIfClosed(release, await this.look());
+      // Another member may have failed meanwhile.
+      if ((await this.parts.unit.state()).isReady) await this.takeTurn();
+      const trouble = await this.restart(back, former, release, before);
+      return `It is back on release ${release}${trouble === undefined ? '.' : `, but there ${trouble}`}`;
+    } catch (error) {
+      if (!(error instanceof CommandFailure || error instanceof CallFailure)) throw error;
+      return `It could not be switched back: ${error.message}.`;
+    }
+  }
+
+  private refuseIfClosed(release: string, verdict: HealthVerdict | undefined): void {
+    const clusterVersion = verdict?.upgrade?.clusterVersion ?? 0;
+    if (Number(release.split('.')[1]) < clusterVersion)
+      throw new CommandFailure(
+        EXIT_FAILED,
+        `there is no way back to release ${release}. The cluster version has risen to ${clusterVersion}, so the data needs release ${releaseOfVersion(clusterVersion)} or later. To go back, restore a backup from before the rise`,
+      );
+  }
+
+  /** Resolves to the verdict at the beginning of the turn. */
+  private async takeTurn(): Promise<HealthVerdict | undefined> {
+    const { member } = this.parts;
+    if (member === undefined) return undefined;
+    for (; ; await delay(POLL_MS * (1 + Math.random()))) {
+      const reason = await this.persistently(() => member.takeTurn());
+      if (reason === undefined) return await this.persistently(() => member.verdict([]));
+      this.tell(`Waiting: ${reason}`);
+    }
+  }
+
+  /** Resolves to undefined once the unit serves all that it served, or else to the reason. */
+  private async restart(
+    program: Program,
+    former: Program | undefined,
+    release: string,
+    before: HealthVerdict | undefined,
+  ): Promise<string | undefined> {
+    const { unit, patienceMs } = this.parts;
+    const last = await unit.state();
+    this.tell(`Restarting ${unit.name} with release ${release}.`);
+    await unit.restartWith(program, former);
+    const starts = new Set([last.invocation]);
+    const progress = new Progress();
+    for (let troubledMs = performance.now(); ; await delay(POLL_MS)) {
+      const state = await unit.state();
+      const isNew = state.invocation !== last.invocation && state.invocation !== '';
+      if (isNew) starts.add(state.invocation);
+      if (isNew && (state.isDown || starts.size > 2)) return await this.withLog('it has exited.', state);
+      const isUp = isNew && state.isReady;
+      const verdict = isUp ? await this.look() : undefined;
+      const trouble = isUp ? this.troubleIn(verdict, release, before) : 'it is not ready.';
+      if (trouble === undefined && performance.now() - troubledMs >= SETTLE_MS) return undefined;
+      if (trouble === undefined) continue;
+      troubledMs = performance.now();
+      this.tell(`Waiting: ${trouble}`);
+      const lag = verdict?.groups.reduce((sum, group) => sum + (group.lag[this.title] ?? 0), 0);
+      if (progress.idleMs(trouble, lag) > patienceMs)
+        return await this.withLog(`for ${durationText(patienceMs / 1_000)} (--patience), ${trouble}`, state);
+    }
+  }
+
+  private troubleIn(
+    verdict: HealthVerdict | undefined,
+    release: string,
+    before: HealthVerdict | undefined,
+  ): string | undefined {
+    if (this.parts.member === undefined) return undefined;
+    if (verdict === undefined) return 'the cluster does not answer.';
+    const isMember = verdict.members?.some(({ name }) => name === this.title);
+    const runs = isMember ? releaseIn(verdict, this.title) : release;
+    if (runs === release) return lossOf(this.title, before, verdict);
+    return runs === undefined ? 'the other members do not reach it.' : `it reports release ${runs}.`;
+  }
+
+  private async withLog(trouble: string, state: UnitState): Promise<string> {
+    const { unit } = this.parts;
+    const log = await unit.logOf(state);
+    return `${trouble} ${log === '' ? `See \`journalctl --unit ${unit.name}\`.` : `Its log ends with:\n${log}`}`;
+  }
+
+  /** Undefined: the cluster does not answer. */
+  private async look(): Promise<HealthVerdict | undefined> {
+    return await this.parts.member?.verdict([]).catch((error: unknown) => {
+      if (!(error instanceof CallFailure)) throw error;
+      return undefined;
+    });
+  }
+
+  /** Outlasts restarts of other members, and elections. */
+  private async persistently<Result>(ask: () => Promise<Result> | Result): Promise<Result> {
+    for (; ; await delay(POLL_MS))
+      try {
+        return await ask();
+      } catch (error) {
+        if (!mayPass(error)) throw error;
+        this.tell(`Waiting: the cluster does not answer (${error.message}). --force does without it.`);
+      }
+  }
+
+  private tell(text: string): void {
+    if (text !== this.told) this.parts.tell(text);
+    this.told = text;
+  }
+}
+
+/** A member makes progress while it reaches new stages, or gets closer to the end of the log. */
+class Progress {
+  private readonly stages = new Set<string>();
+  private lag = 0;
+  private sinceMs = performance.now();
+
+  idleMs(trouble: string, lag = this.lag): number {
+    const stage = trouble.replace(/\d/g, '');
+    if (!this.stages.has(stage) || lag < this.lag) this.sinceMs = performance.now();
+    this.lag = this.stages.has(stage) ? Math.min(lag, this.lag) : lag;
+    this.stages.add(stage);
+    return performance.now() - this.sinceMs;
+  }
+}
