@@ -1,7 +1,7 @@
 /** How an observer gets its identity: it draws an id, and asks the members for the rest. */
+
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { JOURNAL_DIRECTORY } from '@synod/consensus';
 import type { Log } from '../base/log/log.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { Superseded } from './damage.ts';
@@ -10,6 +10,7 @@ import { askAll } from './join-cluster.ts';
 import { JOIN_PACES, type JoinPaces } from './limits.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
+import { journalFiles } from './taken-part.ts';
 
 const ROUNDS_TO_WARNING = 4;
 
@@ -24,7 +25,7 @@ export interface ObserverStart {
 export async function settleObserver(start: ObserverStart, { disk }: MemberStorage): Promise<MemberIdentity> {
   const { name, dataDirectory } = start.config;
   const known = readIdentityFile(dataDirectory);
-  if (known === undefined && disk.list(JOURNAL_DIRECTORY).length === 0) {
+  if (known === undefined && journalFiles(disk).length === 0) {
     const identity = await newObserver(start);
     writeIdentityFile(dataDirectory, identity);
     return identity;

@@ -15,6 +15,7 @@ import { deleteState, forgetAwaitedState, lackOfState } from '../engine/storage/
 import { recoveryFile } from '../services/control/recovery-file.ts';
 import { journalOptions, type ReplicaOwner } from './open-member-replica.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
+import { journalFiles } from './taken-part.ts';
 
 /** @throws StartFailure */
 export function openRecovery(owner: ReplicaOwner, machine: CoordinationMachine, log: Log): MemberRecovery {
@@ -74,7 +75,7 @@ export interface RecoveringMember extends Pick<ReplicaOwner, 'config' | 'identit
 export async function recoverAtStart(recovery: MemberRecovery, member: RecoveringMember): Promise<void> {
   try {
     // A member without data founds a cluster as its flags say.
-    if (member.config.forceNewCluster && member.disk.list(JOURNAL_DIRECTORY).length > 0) {
+    if (member.config.forceNewCluster && journalFiles(member.disk).length > 0) {
       const obstacle = obstacleOf(member) ?? recovery.forceAlone(member.config.givenUpGroups ?? []);
       if (obstacle !== undefined)
         throw new ConfigurationFault(`--force-new-cluster cannot make a cluster of this member: ${obstacle}`);

@@ -1,5 +1,5 @@
 /** Decides the identity of a starting member: from its data directory, by founding a cluster, or by joining one. */
-import { JOURNAL_DIRECTORY } from '@synod/consensus';
+
 import type { Log } from '../base/log/log.ts';
 import type { PeerAddress } from '../engine/transport/dial-peer.ts';
 import type { MemberConfig } from '../host/member-config.ts';
@@ -7,7 +7,7 @@ import type { DiscoveryOptions, discoverFounders } from './discover-founders.ts'
 import { type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
 import type { JoinPaces } from './limits.ts';
 import { ConfigurationFault } from './start-failure.ts';
-import { hasTakenPart, type ReadableStorage, removeJournal } from './taken-part.ts';
+import { hasTakenPart, journalFiles, type ReadableStorage, removeJournal } from './taken-part.ts';
 
 export type IdentityConfig = Pick<
   MemberConfig,
@@ -87,7 +87,7 @@ async function identityByFlags(
   log: Log,
   { joinPaces, discovery }: SettleOptions,
 ): Promise<MemberIdentity> {
-  const hasJournal = disk.list(JOURNAL_DIRECTORY).length > 0;
+  const hasJournal = journalFiles(disk).length > 0;
   if (hasJournal) return foundersIdentity(config);
   const identity =
     config.initialClusterState === 'existing'

@@ -36,9 +36,14 @@ function hasState(backend: ReadableStorage['backend']): boolean {
   }
 }
 
+/** A `--wal-dir` also has a lock and the name of its owner, even before it has a journal. */
+export function journalFiles(disk: Pick<Disk, 'list'>): string[] {
+  return disk.list(JOURNAL_DIRECTORY).filter((name) => /(\.log|prepared)$/.test(name));
+}
+
 /** For a member that never took part. What is left is equivalent to an empty directory. */
 export async function removeJournal({ disk }: Pick<ReadableStorage, 'disk'>): Promise<void> {
-  const segments = disk.list(JOURNAL_DIRECTORY).map((name) => `${JOURNAL_DIRECTORY}/${name}`);
+  const segments = journalFiles(disk).map((name) => `${JOURNAL_DIRECTORY}/${name}`);
   for (const path of [JOURNAL_END_FILE, ...segments])
     await new Promise<void>((resolve, reject) =>
       disk.remove(path, (error) =>
