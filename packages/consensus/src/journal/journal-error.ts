@@ -45,7 +45,7 @@ export function describeJournalError(error: JournalError): string {
     case 'wrongGroup':
       return `${error.path} belongs to group ${error.found} of this member, not to group ${error.expected}. Give the file back the name that it had, or put the right one in its place.`;
     case 'unsupportedVersion':
-      return `${error.path} has format version ${error.version}, which this version cannot read. Start the newer version that wrote it.`;
+      return `${error.path} is from a later release of Synod, and has format ${error.version}. Use the release that wrote it, or a later one.`;
     case 'stateBehindLog':
       return `the state ends at entry ${error.stateIndex} but the log begins after entry ${error.logBeginsAfter}, and no sound snapshot file lies between. Have this member get its state from the others: "synod rebuild --data-dir" with its data directory, then start it again.`;
     case 'journalMissing':

@@ -2,7 +2,9 @@
  * Reads the image in a backup, to describe it or to start a new cluster from it. The new cluster gets keys, leases,
  * users and roles, but nothing about the old cluster's members.
  */
+
 import { type BackendReplacement, TABLE, type Table } from '../backend/backend.ts';
+import { LaterRelease } from '../state/later-release.ts';
 import { decodeMeta, encodeMeta } from '../state/meta-row.ts';
 import { ImageReader } from './image.ts';
 import { SHIPPED_MODULES, type StateModules } from './registry.ts';
@@ -79,6 +81,8 @@ export class BackupImage {
 
   private changedMeta(value: Uint8Array): Uint8Array {
     const meta = decodeMeta(value);
+    if (meta.clusterVersion > Math.max(this.modules.version, SHIPPED_MODULES.version))
+      throw new LaterRelease(meta);
     this.appliedIndex = meta.appliedIndex;
     this.revision = meta.revision + this.change.bump;
     const compactedTo = this.change.marksCompacted ? this.revision : meta.compactedTo;

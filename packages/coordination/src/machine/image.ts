@@ -4,6 +4,7 @@
  *
  *     version u8 · { 1 u8 · table u8 · { 1 u8 · key · value } … 0 u8 } … 0 u8
  */
+
 import { ByteReader, ByteWriter, type LogIndex, MalformedBytes, type StateImage } from '@synod/consensus';
 import {
   type BackendReplacement,
@@ -13,6 +14,7 @@ import {
   type Table,
 } from '../backend/backend.ts';
 import { IMAGE_PIECE_BYTES } from '../limits.ts';
+import { LaterRelease } from '../state/later-release.ts';
 import type { StateModules } from './registry.ts';
 
 const FORMAT_VERSION = 1;
@@ -111,6 +113,7 @@ export class ImageReader {
     switch (this.place) {
       case 'start': {
         const version = reader.u8();
+        if (version > FORMAT_VERSION) throw new LaterRelease({ format: version });
         if (version !== FORMAT_VERSION) throw new MalformedBytes(`an image of version ${version}`);
         this.place = 'sections';
         return true;

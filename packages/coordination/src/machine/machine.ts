@@ -7,13 +7,13 @@
  * the revision before it. "At rest" means that no entry is partly applied. "Settled" means at rest, and that the rows of
  * all large deletions are written (late-tombstones.ts). Commits, images and the sweep wait for that.
  */
+
 import {
   assert,
   type Entry,
   type Envelope,
   type LogIndex,
   logIndex,
-  MalformedBytes,
   type StateImage,
   type StateRestore,
 } from '@synod/consensus';
@@ -47,6 +47,7 @@ import { FIRST_OBSERVER_LIFE, type ObserverRoster, observersModule } from '../ob
 import type { ReadonlySortedKeys } from '../order/sorting.ts';
 import { APPLY_LIMITS, type ApplyLimits, ApplyMeter } from '../state/apply-meter.ts';
 import type { Refusal } from '../state/caller.ts';
+import { LaterRelease } from '../state/later-release.ts';
 import { encodeMeta, META_KEY, readMeta } from '../state/meta-row.ts';
 import type { LeaseChange, StateChanges } from '../state/state-changes.ts';
 import { StateHash } from '../state/state-hash.ts';
@@ -383,10 +384,7 @@ export class CoordinationMachine implements Machine {
   private load(): void {
     const meta = readMeta(this.backend);
     const { clusterVersion = 1 } = meta ?? {};
-    if (clusterVersion > this.modules.version)
-      throw new MalformedBytes(
-        `this state is of cluster version ${clusterVersion}, and this release understands ${this.modules.version}: run the newer release`,
-      );
+    if (clusterVersion > this.modules.version) throw new LaterRelease({ clusterVersion });
     this.applied = logIndex(meta?.appliedIndex ?? 0);
     this.opened.load();
     this.origins.load();

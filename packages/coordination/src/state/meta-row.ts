@@ -2,8 +2,10 @@
  * The row that says up to which log entry the state is applied. Every commit writes it, so that it always matches the
  * state.
  */
+
 import { ByteReader, ByteWriter, MalformedBytes } from '@synod/consensus';
 import { type Backend, type BackendReader, TABLE } from '../backend/backend.ts';
+import { LaterRelease } from './later-release.ts';
 
 export interface Meta {
   readonly appliedIndex: number;
@@ -53,6 +55,7 @@ export function readMeta(backend: BackendReader): Meta | undefined {
 export function decodeMeta(bytes: Uint8Array): Meta {
   const reader = new ByteReader(bytes);
   const format = reader.u8();
+  if (format > WITH_CLUSTER_VERSION) throw new LaterRelease({ format });
   if (format !== FIRST_FORMAT && format !== WITH_CLUSTER_VERSION)
     throw new MalformedBytes(`a state of format ${format}`);
   const appliedIndex = reader.varint();

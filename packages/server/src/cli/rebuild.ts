@@ -2,6 +2,7 @@
  * `synod rebuild`: makes a stopped member fetch its state from the other members at its next start. Sets the state aside, and
  * checks and keeps the journal, which holds the member's votes and everything that it acknowledged.
  */
+
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline/promises';
@@ -15,9 +16,12 @@ import {
   type RecoveredState,
   recoverJournal,
 } from '@synod/consensus';
+import { SHIPPED_MODULES } from '@synod/coordination';
+import { LaterRelease } from '@synod/coordination/state/later-release.ts';
+import { readMeta } from '@synod/coordination/state/meta-row.ts';
 import { groupDirectory, isGroupName } from '../engine/groups/group-directory.ts';
 import { journalDirectoryOf } from '../engine/storage/journal-place.ts';
-import { STATE_FILE } from '../engine/storage/lmdb-backend.ts';
+import { type LmdbBackend, STATE_FILE } from '../engine/storage/lmdb-backend.ts';
 import { NodeDisk } from '../engine/storage/node-disk.ts';
 import {
   type DataDirectoryLock,
@@ -25,6 +29,7 @@ import {
   lockDataDirectory,
 } from '../engine/storage/node-disk-lock.ts';
 import { setStateAside } from '../engine/storage/replaced-state.ts';
+import { openBackend } from '../member/storage.ts';
 import { EXIT_FAILED, EXIT_OK } from '../terminal/process/exit-codes.ts';
 
 export interface RebuildOptions {
@@ -59,6 +64,7 @@ async function rebuildOrRefuse(directory: string, options: RebuildOptions): Prom
     const journalDirectory = journalDirectoryOf(directory);
     if (journalDirectory !== undefined && existsSync(journalDirectory)) locks.push(taken(journalDirectory));
     const place = placeOfState(directory, options);
+    for (const one of new Set([directory, place])) await refuseLaterState(one);
     const source = sourceOfState(directory, journalDirectory, options.fromJournal === true);
     if (options.yes !== true) await ask(place, source);
     const replaced = setStateAside(place, source.kind);
@@ -84,6 +90,22 @@ function placeOfState(directory: string, { group, fromJournal }: RebuildOptions)
       `this member has no store of a group "${group}". Its groups are the folders in ${groupDirectory(directory, '')}.`,
     );
   return place;
+}
+
+/** A store that does not open is left to the rebuild. */
+async function refuseLaterState(directory: string): Promise<void> {
+  const path = join(directory, STATE_FILE);
+  if (!existsSync(path)) return;
+  let backend: LmdbBackend | undefined;
+  try {
+    backend = openBackend({ directory }, () => {});
+    const meta = readMeta(backend);
+    if (meta !== undefined && meta.clusterVersion > SHIPPED_MODULES.version) throw new LaterRelease(meta);
+  } catch (error) {
+    if (error instanceof LaterRelease) throw new Refusal(`the state in ${path} ${error.reason}.`);
+  } finally {
+    await backend?.close();
+  }
 }
 
 function taken(directory: string): DataDirectoryLock {

@@ -1,8 +1,10 @@
 /** Tells damage, which other members can repair, from all other reasons why a member's files do not open. */
+
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describeJournalError, type JournalError, type RecoveredJournal } from '@synod/consensus';
 import { replacementIn } from '@synod/coordination';
+import { FROM_LATER_RELEASE } from '@synod/coordination/state/later-release.ts';
 import { writeWhole } from '@synod/network/files/durable-files.ts';
 import type { Log } from '../base/log/log.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
@@ -34,6 +36,8 @@ export function journalFailure(error: JournalError): StartFailure {
   const message = describeJournalError(error);
   switch (error.kind) {
     case 'damaged':
+      if (error.detail.includes(FROM_LATER_RELEASE))
+        return new StartFailure(`${error.path}: ${error.detail}`);
       // A snapshot file is named only if its checksums are right, so a newer release may have written it.
       return error.path.endsWith('.log') ? new Damage('journal', message) : new StartFailure(message);
     case 'journalMissing':

@@ -2,9 +2,11 @@
  * `member.json` in the data directory: the identity of this member. It is written before the journal, and only a repair changes it once
  * the member took part in its cluster. So a restart keeps the identity, whatever the flags say by then.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ProtocolName } from '@synod/consensus';
+import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 import { writeWhole } from '@synod/network/files/durable-files.ts';
 import { isClusterFacts, type ListedMember } from '../engine/transport/cluster-question.ts';
 import { StartFailure } from './start-failure.ts';
@@ -43,6 +45,8 @@ export function readIdentityFile(directory: string): MemberIdentity | undefined 
     throw new StartFailure(`${path} cannot be read: ${(error as Error).message}`);
   }
   const identity = parsed(text);
+  if (typeof identity === 'number')
+    throw new StartFailure(`${path} ${fromLaterRelease({ format: identity })}.`);
   if (identity === undefined)
     throw new StartFailure(
       `${path} does not say who this member is. Restore this member from the others: stop it, remove it from the cluster, empty its data directory and add it again as a new member.`,
@@ -57,9 +61,11 @@ export function writeIdentityFile(directory: string, identity: MemberIdentity, n
   writeWhole(join(directory, name), `${text}\n`);
 }
 
-function parsed(text: string): MemberIdentity | undefined {
+/** A number is the format of a later release. */
+function parsed(text: string): MemberIdentity | number | undefined {
   try {
     const { version, memberId, clusterId, founders, acquaintances, replaces, observes } = JSON.parse(text);
+    if (version > OBSERVER_VERSION) return Number(version);
     const isSound =
       (version === OBSERVER_VERSION ? Number.isSafeInteger(observes.generation) : version === VERSION) &&
       /^[0-9a-f]{16}$/.test(memberId) &&

@@ -2,6 +2,7 @@
  * Creates a member's data directory from a backup. It gets the backup's state and a journal that begins after the backup's last entry,
  * in a new cluster. Members restored from the same file continue from the same state. Others get it from them as a snapshot.
  */
+
 import { randomBytes } from 'node:crypto';
 import { existsSync, lstatSync, readdirSync, realpathSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -28,6 +29,7 @@ import {
   BackupImage,
   type RevisionChange,
 } from '@synod/coordination';
+import { LaterRelease } from '@synod/coordination/state/later-release.ts';
 import { isDirectory, makeDirectory } from '@synod/network/files/durable-files.ts';
 import { CLOCK } from '../base/runtime/runtime.ts';
 import { syncDirectory } from '../engine/storage/lmdb-environment.ts';
@@ -113,6 +115,7 @@ export async function createDataDirectory(
     // They had no files before. The directories themselves stay, because they may be mount points.
     for (const directory of [journalDirectory, ...links.map(({ disk }) => disk)])
       for (const path of filesIn(directory)) rmSync(path);
+    if (error instanceof LaterRelease) throw new BackupProblem(`${source} ${error.reason}.`);
     if (error instanceof MalformedBytes)
       throw new BackupProblem(`${source} is damaged: ${error.message}. Take another backup.`);
     if (error instanceof DiskFailure || (error as NodeJS.ErrnoException).syscall !== undefined)

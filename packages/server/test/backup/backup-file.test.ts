@@ -110,7 +110,7 @@ const DAMAGED: readonly (readonly [what: string, bytes: Uint8Array, words: RegEx
   [
     'of a later version',
     Buffer.from(whole.toString('latin1').replace('"version":1', '"version":2'), 'latin1'),
-    /is of version 2, and this version of Synod reads 1/,
+    /is from a later release of Synod, and has format 2/,
   ],
   [
     'with bytes after its end',

@@ -205,7 +205,7 @@ test('a target opens only with its own key, or with none if it has none', async 
   await plain.create([]);
   const description = join(plain.directory, 'repository.json');
   writeFileSync(description, readFileSync(description, 'utf8').replace('"version":1', '"version":2'));
-  await assert.rejects(open(plain), /version 2, which needs a newer Synod/);
+  await assert.rejects(open(plain), /is from a later release of Synod, and has format 2/);
 });
 
 test('the backups open without repository.json, and the next backup writes it again', async (t) => {

@@ -1,4 +1,5 @@
 /** Begins a life of the keeper: tells the state which disk this member has. */
+import { fromLaterRelease } from '../../state/later-release.ts';
 import { FileRefusal } from '../model/file-refusal.ts';
 import { type BlobShelf, IDENTITY } from './blob-shelf.ts';
 import type { DiskWatch } from './disk-watch.ts';
@@ -55,8 +56,13 @@ async function identify(ports: KeeperPorts, shelf: BlobShelf): Promise<{ token: 
   const text = await shelf.readNote(IDENTITY);
   if (text !== undefined) {
     const [, token, lastLife] = IDENTITY_TEXT.exec(text) ?? [];
-    if (token === undefined)
-      throw new FileRefusal('foreignDisk', 'the file "identity" is damaged or of a newer release');
+    if (token === undefined) {
+      const format = Number(/^synod blobs (\d+)\n/.exec(text)?.[1]);
+      throw new FileRefusal(
+        'foreignDisk',
+        `the file "identity" ${format > 1 ? fromLaterRelease({ format }) : 'is damaged'}`,
+      );
+    }
     return { token, lastLife: Number(lastLife) };
   }
   for await (const blobs of shelf.list())

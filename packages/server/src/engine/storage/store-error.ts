@@ -1,7 +1,9 @@
 /** Explains errors of the store to operators. Does not load LMDB. */
+
 import { constants } from 'node:os';
 import { dirname } from 'node:path';
 import { describeDiskError, MalformedBytes } from '@synod/consensus';
+import { LaterRelease } from '@synod/coordination/state/later-release.ts';
 import { toDiskError } from './disk-error.ts';
 import { DamagedStore } from './store-pages.ts';
 
@@ -26,12 +28,13 @@ export function provesDamage(error: Error): boolean {
   return error instanceof DamagedStore || LMDB_DAMAGE_CODES.includes(codeOf(error));
 }
 
-/** The problem, if the error means that the store's bytes are damaged. Otherwise undefined. */
+/** The problem, if the error means that the store's bytes are damaged or from a later release. Otherwise undefined. */
 export function describeStoreDamage(error: unknown, path: string): string | undefined {
   if (!(error instanceof Error)) return undefined;
+  if (error instanceof LaterRelease) return `the state in ${path} ${error.reason}.`;
   const remedy = `Have this member get its state from the others: "synod rebuild --data-dir ${dirname(path)}", then start it again.`;
   if (error instanceof MalformedBytes)
-    return `the state in ${path} cannot be read (${error.message}): it is damaged, or a newer version wrote it. ${remedy}`;
+    return `the state in ${path} cannot be read (${error.message}): it is damaged. ${remedy}`;
   if (!(error instanceof DamagedStore) && !(codeOf(error) <= LMDB_CODE_MAX)) return undefined;
   return `the state in ${path} is damaged: ${error.message}. ${remedy}`;
 }

@@ -1,8 +1,10 @@
 /** The files that a managed member has in its data directory beside its data. With them it starts without flags and without a quorum. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ProtocolName } from '@synod/consensus';
 import type { ClusterSetup } from '@synod/coordination/setup/setup-module.ts';
+import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 import { makeDirectory, writeWhole } from '@synod/network/files/durable-files.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
 import { passphrasesIn } from '../../base/flags/passphrase-file.ts';
@@ -109,13 +111,16 @@ export function writeIfChanged(path: string, text: string): void {
 }
 
 function recordIn(path: string): HomeRecord {
+  let format: number;
   try {
     const { version, ...record } = JSON.parse(readFileSync(path, 'utf8'));
     if (version === VERSION) return record;
+    if (!(version > VERSION)) throw new Error('it has no version');
+    format = version;
   } catch (error) {
     refuse(
       `${path} cannot be read (${(error as Error).message}). If it is damaged, move the data directory away, and run \`synod join\` with a new token.`,
     );
   }
-  refuse(`${path} is from a newer release of Synod. Install that release.`);
+  refuse(`${path} ${fromLaterRelease({ format })}.`);
 }

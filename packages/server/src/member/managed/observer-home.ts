@@ -1,6 +1,7 @@
 /** Gets what an observer of a managed cluster needs, for `synod join` and for applications. Writes nothing. */
 
 import { SHIPPED_MODULES } from '@synod/coordination';
+import { releaseOf } from '@synod/coordination/state/later-release.ts';
 import { hostOf, portOf } from '@synod/network/sockets/socket-url.ts';
 import { JoinRefusal, type JoinToken, pinOf } from '../../services/joining/join-token.ts';
 import { callWithToken } from '../../services/joining/token-call.ts';
@@ -52,5 +53,7 @@ export async function renewObserverHome(
 
 export function refuseNewerCluster(clusterVersion: number): void {
   if (clusterVersion > SHIPPED_MODULES.version)
-    throw new JoinRefusal('the cluster runs a newer release of Synod. Install that release on this machine.');
+    throw new JoinRefusal(
+      `the cluster runs a newer release of Synod. Install ${releaseOf(clusterVersion)} or later on this machine.`,
+    );
 }

@@ -6,7 +6,9 @@
  *
  * Head and tail are a line of JSON, padded with zeros, so `head -n 1 FILE` describes the file.
  */
+
 import { createHash, type Hash } from 'node:crypto';
+import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 
 export const BLOCK_BYTES = 512;
 export const DIGEST_BYTES = 32;
@@ -69,13 +71,16 @@ export type Parsed<Facts> =
 export function parseHead(bytes: Uint8Array): Parsed<BackupHead> {
   const facts = factsOf(bytes);
   if (facts?.['format'] !== FORMAT) return { ok: false, reason: 'is no backup of Synod' };
-  if (facts['version'] !== BACKUP_VERSION)
-    return {
-      ok: false,
-      reason: `is of version ${JSON.stringify(facts['version'])}, and this version of Synod reads ${BACKUP_VERSION}`,
-    };
-  const { index, revision, clusterId, memberId } = facts;
-  if (!isCount(index) || !isCount(revision) || !isId(clusterId) || !isId(memberId))
+  const { version, index, revision, clusterId, memberId } = facts;
+  if (isCount(version) && version > BACKUP_VERSION)
+    return { ok: false, reason: fromLaterRelease({ format: version }) };
+  if (
+    version !== BACKUP_VERSION ||
+    !isCount(index) ||
+    !isCount(revision) ||
+    !isId(clusterId) ||
+    !isId(memberId)
+  )
     return { ok: false, reason: 'has a damaged first block' };
   return { ok: true, facts: { index, revision, clusterId, memberId } };
 }

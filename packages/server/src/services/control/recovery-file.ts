@@ -1,7 +1,9 @@
 /** `recovery.json` in the data directory. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RecoveryStore } from '@synod/coordination/control/recovery/recovery-record.ts';
+import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 import { writeWhole } from '@synod/network/files/durable-files.ts';
 
 const FILE_NAME = 'recovery.json';
@@ -15,8 +17,8 @@ export function recoveryFile(dataDirectory: string): RecoveryStore {
       if (!existsSync(path)) return undefined;
       try {
         const { version, ...facts } = JSON.parse(readFileSync(path, 'utf8'));
-        if (version !== 1 && version !== VERSION)
-          throw new Error(`it has version ${version}, and this release reads up to ${VERSION}`);
+        if (version > VERSION) throw new Error(`it ${fromLaterRelease({ format: version })}`);
+        if (version !== 1 && version !== VERSION) throw new Error(`it has version ${version}`);
         return facts;
       } catch (cause) {
         throw new Error(`${path} cannot be read: ${(cause as Error).message}`, { cause });

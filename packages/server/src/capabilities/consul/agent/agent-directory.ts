@@ -1,6 +1,8 @@
 /** The files in an agent's data directory. Each is replaced whole, and only its owner may read it. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 import { writeWhole } from '@synod/network/files/durable-files.ts';
 import { refuse } from '../../../base/flags/config-problem.ts';
 import { fromJson, toJson } from '../calls/json.ts';
@@ -43,13 +45,16 @@ export class AgentDirectory {
     const file = join(this.path, `${name}.json`);
     if (!existsSync(file)) return undefined;
     const text = readFileSync(file, 'utf8');
+    let format = 0;
     try {
-      const content = fromJson(text) as Contents[Name] & { readonly format: unknown };
+      const content = fromJson(text) as Contents[Name] & { readonly format: number };
       if (content.format === FORMAT) return content;
+      format = content.format;
     } catch {
       // The parser's message would quote the secret.
     }
-    refuse(`${file} is damaged, or from a newer release: ${REMEDIES[name]}`);
+    if (format > FORMAT) refuse(`${file} ${fromLaterRelease({ format })}`);
+    refuse(`${file} is damaged: ${REMEDIES[name]}`);
   }
 
   /** @throws Error of the file system */

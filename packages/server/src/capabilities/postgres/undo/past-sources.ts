@@ -1,11 +1,17 @@
 /** Where the past of the database is kept: in the members' archives, and in backups. */
+
 import { createWriteStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { present } from '@synod/coordination/state/present.ts';
-import { keptLogs, spansOf } from '../../../services/backup/repository/kept-logs.ts';
+import { keptLogPath, keptLogs, spansOf } from '../../../services/backup/repository/kept-logs.ts';
 import type { BackupManifest } from '../../../services/backup/repository/manifest.ts';
-import { type BackupRepository, DamagedFile } from '../../../services/backup/repository/repository.ts';
+import { needsLaterRelease } from '../../../services/backup/repository/manifest.ts';
+import {
+  type BackupRepository,
+  DamagedFile,
+  LaterBackup,
+} from '../../../services/backup/repository/repository.ts';
 import type { ArchiveFacts, WalPartFacts } from '../backup/archive-backup.ts';
 import { type OfferedArchive, piecesOf, type ReadPiece } from '../backup/archive-desk.ts';
 import { logOf } from '../backup/wal-hold.ts';
@@ -64,6 +70,10 @@ export async function sourcesIn(
   }
   const sizes = await repository.packSizes();
   for await (const log of keptLogs(repository)) {
+    if (log !== undefined && needsLaterRelease(log)) {
+      warn(new LaterBackup(repository.target, keptLogPath(log.id), log).message);
+      continue;
+    }
     const [broken] = log === undefined ? [] : repository.brokenPacks(log, sizes);
     if (log !== undefined && broken === undefined) sources.push(...sourceInBackup(repository, log));
     else warn(broken?.message ?? 'the WAL of a removed backup is damaged, or has another key');

@@ -1,5 +1,9 @@
 /** `synod backup list|verify|prune`. They need no server. */
+
+import { fromLaterRelease, releaseOf } from '@synod/coordination/state/later-release.ts';
+import { needsLaterRelease } from '../../../services/backup/repository/manifest.ts';
 import { listBackups, type Pruned, prune } from '../../../services/backup/repository/prune.ts';
+import { LaterBackup } from '../../../services/backup/repository/repository.ts';
 import {
   type BackupRetention,
   expiredOf,
@@ -28,7 +32,11 @@ export const backupList = clientCommand({
   examples: ['synod backup list /mnt/backups', 'synod backup list s3://backups/synod -w json'],
   run: (context) =>
     withRepository(context, {}, async (repository) => {
-      const { backups, damaged, locked } = await listBackups(repository);
+      const { damaged, locked, ...listed } = await listBackups(repository);
+      const backups = listed.backups.map((backup) => ({
+        ...backup,
+        needsRelease: backup.clusterVersion === undefined ? undefined : releaseOf(backup.clusterVersion),
+      }));
       const rows = backups.map((backup) => [
         backup.id,
         backup.clusterId,
@@ -40,8 +48,10 @@ export const backupList = clientCommand({
           ...(backup.withoutQuorum.length > 0 ? ['without a quorum'] : []),
           ...(backup.gaps.length > 0 ? ['incomplete'] : []),
         ].join(', '),
+        backup.release ?? '-',
+        backup.needsRelease === undefined ? '-' : `${backup.needsRelease} or later`,
       ]);
-      const titles = ['ID', 'Cluster', 'Revision', 'Size', 'Written', 'Taken'];
+      const titles = ['ID', 'Cluster', 'Revision', 'Size', 'Written', 'Taken', 'Release', 'Needs'];
       report(
         context,
         { backups, damaged: damaged.map(({ path }) => path), locked },
@@ -66,10 +76,16 @@ export const backupVerify = clientCommand({
     return withRepository(context, {}, async (repository, progress) => {
       const chosen = await repository.find(flags.backup);
       const backups = [];
-      const locked = flags.all ? (await listBackups(repository)).locked : [];
+      const listed = flags.all ? await listBackups(repository) : undefined;
+      const locked = listed?.locked ?? [];
       warnOfOtherKeys(terminal, locked);
+      const later = listed?.backups.filter(needsLaterRelease) ?? [];
+      for (const { id, clusterVersion } of later)
+        terminal.error(
+          `Error: the backup ${id} ${fromLaterRelease({ clusterVersion: clusterVersion! })} to verify it.\n`,
+        );
       for (const id of flags.all ? await repository.ids() : [chosen]) {
-        if (locked.includes(id) && id !== chosen) continue;
+        if ((locked.includes(id) && id !== chosen) || later.some((one) => one.id === id)) continue;
         const found = await verifyBackup(repository, id, (share) => progress(share, id));
         backups.push({ id, damaged: found.map(({ path, message }) => ({ path, message })) });
       }
@@ -78,7 +94,8 @@ export const backupVerify = clientCommand({
         ...damaged.map(({ message }) => `  ${message}`),
       ]);
       report(context, { backups }, lines);
-      if (backups.every(({ damaged }) => damaged.length === 0)) return EXIT_OK;
+      if (backups.every(({ damaged }) => damaged.length === 0))
+        return later.length === 0 ? EXIT_OK : EXIT_FAILED;
       terminal.error('Error: delete the damaged files, and take a new backup. It writes their data again.\n');
       return EXIT_FAILED;
     });
@@ -99,6 +116,10 @@ export const backupPrune = clientCommand({
     if (keep !== '' && backup !== '') throw badArguments('give --keep or --backup, not both');
     return withRepository(context, {}, async (repository) => {
       const named = backup === '' ? [] : [await repository.find(backup)];
+      for (const id of named) {
+        const manifest = await repository.tryManifest(id);
+        if (manifest instanceof LaterBackup) throw manifest;
+      }
       const ids = retention ? expiredOf((await listBackups(repository)).backups, retention) : named;
       const pruned = await prune(repository, ids);
       const hint = keep === '' && backup === '' ? ['No backup is removed without --keep or --backup'] : [];

@@ -1,6 +1,8 @@
 /** `synod snapshot status`: checks a backup file and describes it. Needs no server. */
+
 import { MalformedBytes } from '@synod/consensus';
 import { BackupImage } from '@synod/coordination';
+import { LaterRelease } from '@synod/coordination/state/later-release.ts';
 import { pathWithHome } from '../../../base/flags/home-path.ts';
 import { BackupFile } from '../../../services/backup/backup-file.ts';
 import { BACKUP_VERSION } from '../../../services/backup/backup-format.ts';
@@ -60,6 +62,7 @@ async function read(path: string, terminal: Pick<Terminal, 'progress' | 'giveWay
       version: String(BACKUP_VERSION),
     };
   } catch (error) {
+    if (error instanceof LaterRelease) throw new BackupProblem(`${path} ${error.reason}.`);
     if (error instanceof MalformedBytes)
       throw new BackupProblem(`${path} is damaged: ${error.message}. Take another backup.`);
     throw error;

@@ -27,7 +27,14 @@ export interface BackupActions {
 export interface BegunBackup
   extends Pick<
     BackupSummary,
-    'takenAtMs' | 'clusterId' | 'consensus' | 'member' | 'revision' | 'withoutQuorum'
+    | 'takenAtMs'
+    | 'clusterId'
+    | 'consensus'
+    | 'release'
+    | 'clusterVersion'
+    | 'member'
+    | 'revision'
+    | 'withoutQuorum'
   > {
   readonly session: string;
   readonly parts: readonly (PartHead & { readonly capability: string })[];

@@ -1,7 +1,7 @@
 /** Finds out, at a bounded cost, whether the backups in a target can still be restored. It runs after each scheduled backup. */
 import { BackupProblem } from '../backup-problem.ts';
 import { CHECKED_BACKUPS_MAX, REREAD_BYTES_MIN } from './limits.ts';
-import { type BackupRepository, DamagedFile, LockedBackup, packPath } from './repository.ts';
+import { type BackupRepository, DamagedFile, LaterBackup, LockedBackup, packPath } from './repository.ts';
 import { verifyBackup } from './verify-backup.ts';
 
 /** What a check has found, and what the next check goes on from. */
@@ -99,7 +99,8 @@ async function harmsOf(
   isDue: (pack: string) => boolean,
 ): Promise<DamagedFile[]> {
   const manifest = await repository.tryManifest(id);
-  if (manifest instanceof DamagedFile) return manifest instanceof LockedBackup ? [] : [manifest];
+  if (manifest instanceof LockedBackup || manifest instanceof LaterBackup) return [];
+  if (manifest instanceof DamagedFile) return [manifest];
   const due = new Set(Object.keys(manifest.packs).filter(isDue));
   return due.size === 0
     ? repository.brokenPacks(manifest, sizes)

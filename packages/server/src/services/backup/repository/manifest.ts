@@ -2,6 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import type { ProtocolName } from '@synod/consensus';
+import { SHIPPED_MODULES } from '@synod/coordination';
 import type { BackupSpan } from '../../../host/contract/backup.ts';
 
 /** What `synod backup list` shows. */
@@ -13,6 +14,10 @@ export interface BackupSummary {
   readonly clusterId: string;
   /** The cluster's. Backups of releases before cluster version 7 lack it. */
   readonly consensus?: ProtocolName;
+  /** That of the member that gave the data. Backups of releases before 0.12 lack it, and the cluster version. */
+  readonly release?: string;
+  /** A release that understands it can restore the backup. */
+  readonly clusterVersion?: number;
   /** The name of the member that gave the data. */
   readonly member: string;
   readonly revision: number;
@@ -65,6 +70,10 @@ export const BACKUP_ID = /^\d{8}T\d{6}\.\d{3}Z-[\da-f]{12}$/;
 
 export function newBackupId(takenAtMs: number): string {
   return `${new Date(takenAtMs).toISOString().replace(/[-:]/g, '')}-${randomBytes(6).toString('hex')}`;
+}
+
+export function needsLaterRelease({ clusterVersion = 0 }: BackupSummary): boolean {
+  return clusterVersion > SHIPPED_MODULES.version;
 }
 
 export function summaryOf({ parts, packs, ...summary }: BackupManifest): BackupSummary {

@@ -2,9 +2,9 @@
 
 import { TargetRefusal } from '../backup-problem.ts';
 import { isLogNeeded, keepLog, keptLogPath, keptLogs } from './kept-logs.ts';
-import { type BackupSummary, summaryOf } from './manifest.ts';
+import { type BackupSummary, needsLaterRelease, summaryOf } from './manifest.ts';
 import { PACK_NAME } from './pack-writer.ts';
-import { type BackupRepository, DamagedFile, LockedBackup, packPath } from './repository.ts';
+import { type BackupRepository, DamagedFile, LaterBackup, LockedBackup, packPath } from './repository.ts';
 import { RepositoryLock } from './repository-lock.ts';
 import { type BackupRetention, expiredOf } from './retention.ts';
 
@@ -16,7 +16,7 @@ export interface Pruned {
 }
 
 export interface BackupListing {
-  /** Oldest first. */
+  /** Oldest first. Those of later releases are among them. */
   readonly backups: BackupSummary[];
   readonly damaged: DamagedFile[];
   /** The ids of the backups that have another key. */
@@ -28,6 +28,7 @@ export async function listBackups(repository: BackupRepository): Promise<BackupL
   for (const id of await repository.ids()) {
     const manifest = await repository.tryManifest(id);
     if (manifest instanceof LockedBackup) listing.locked.push(id);
+    else if (manifest instanceof LaterBackup) listing.backups.push(manifest.summary);
     else if (manifest instanceof DamagedFile) listing.damaged.push(manifest);
     else listing.backups.push(summaryOf(manifest));
   }
@@ -79,6 +80,8 @@ async function removeUnusedPacks(
   for (const { id, number } of await repository.listLabels()) {
     const manifest = await repository.tryManifest(id);
     if (manifest instanceof LockedBackup) hasOtherKeys = true;
+    else if (manifest instanceof LaterBackup)
+      return { freedBytes, hindrance: `${manifest.message} to prune this target` };
     else if (manifest instanceof DamagedFile)
       return { freedBytes, hindrance: `${manifest.message}, so nobody knows which packs it needs` };
     else {
@@ -90,7 +93,8 @@ async function removeUnusedPacks(
   // After the backups, because another pruner writes a log before it removes the backup.
   for await (const log of keptLogs(repository)) {
     if (log === undefined) hasOtherKeys = true;
-    else if (isLogNeeded(log, backups)) for (const pack of Object.keys(log.packs)) unused.delete(pack);
+    else if (needsLaterRelease(log) || isLogNeeded(log, backups))
+      for (const pack of Object.keys(log.packs)) unused.delete(pack);
     else hindrance ??= await refusalOf(repository.target.remove(keptLogPath(log.id)));
   }
   for (const [pack, bytes] of unused) {

@@ -1,10 +1,18 @@
 /** The backups in one target: its files, and how they are read (docs/internals/spec/backup.md). */
+import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 import { awaitedLater } from '../../../base/runtime/awaited-later.ts';
 import { BackupProblem, TargetRefusal } from '../backup-problem.ts';
 import type { BackupTarget } from '../targets/backup-target.ts';
 import { type BackupLabel, labelPath, labelsOf, WITNESS } from './backup-labels.ts';
 import { PACK_BYTES } from './limits.ts';
-import type { BackupManifest, StoredChunk, StoredPart } from './manifest.ts';
+import {
+  type BackupManifest,
+  type BackupSummary,
+  needsLaterRelease,
+  type StoredChunk,
+  type StoredPart,
+  summaryOf,
+} from './manifest.ts';
 import { BackupSeal, keyNameOf } from './seal.ts';
 
 const DESCRIPTION = 'repository.json';
@@ -26,6 +34,16 @@ export class DamagedFile extends BackupProblem {
 
 /** A backup has a key that was not given. */
 export class LockedBackup extends DamagedFile {}
+
+/** A backup is sound, but only a later release knows what its manifest means. */
+export class LaterBackup extends DamagedFile {
+  readonly summary: BackupSummary;
+
+  constructor(target: BackupTarget, path: string, manifest: BackupManifest) {
+    super(target, path, fromLaterRelease({ clusterVersion: manifest.clusterVersion! }));
+    this.summary = summaryOf(manifest);
+  }
+}
 
 export class EmptyTarget extends BackupProblem {}
 
@@ -177,9 +195,9 @@ export class BackupRepository {
     try {
       const stored = await target.read(path);
       const json = stored && this.unseal(stored, path, 0);
-      return json
-        ? JSON.parse(json.toString())
-        : new DamagedFile(target, path, stored ? 'is damaged' : 'is missing');
+      if (!json) return new DamagedFile(target, path, stored ? 'is damaged' : 'is missing');
+      const manifest: BackupManifest = JSON.parse(json.toString());
+      return needsLaterRelease(manifest) ? new LaterBackup(target, path, manifest) : manifest;
     } catch (error) {
       if (!(error instanceof TargetRefusal)) throw error;
       return new DamagedFile(target, path, `cannot be read (${error.message})`);
@@ -302,7 +320,7 @@ function keyCheckIn(target: BackupTarget, text: Buffer): string | null | undefin
   }
   const { format, version, keyCheck } = description;
   if (format === FORMAT && typeof version === 'number' && version > VERSION)
-    throw new DamagedFile(target, DESCRIPTION, `is of version ${version}, which needs a newer Synod`);
+    throw new DamagedFile(target, DESCRIPTION, fromLaterRelease({ format: version }));
   if (format !== FORMAT || version !== VERSION || (keyCheck !== null && typeof keyCheck !== 'string'))
     return undefined;
   return keyCheck;

@@ -1,5 +1,5 @@
 /** Which backups are kept. */
-import type { BackupSummary } from './manifest.ts';
+import { type BackupSummary, needsLaterRelease } from './manifest.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -29,9 +29,11 @@ export function parseRetention(text: string): BackupRetention | undefined {
 /**
  * Each cluster counts alone, so that a new and empty one never displaces the backups of a lost one. Nor does a backup
  * with gaps or without a quorum displace a whole one.
- * @param backups oldest first
+ * Backups of later releases stay, and displace none.
+ * @param all oldest first
  */
-export function expiredOf(backups: readonly BackupSummary[], retention: BackupRetention): string[] {
+export function expiredOf(all: readonly BackupSummary[], retention: BackupRetention): string[] {
+  const backups = all.filter((backup) => !needsLaterRelease(backup));
   const newestFirst = backups.toReversed();
   const kept = new Set<string>();
   for (const ofCluster of Map.groupBy(newestFirst, ({ clusterId }) => clusterId).values()) {

@@ -1,5 +1,5 @@
 /** Reads everything that a restore would read, and names each file that is not as it was written. */
-import { type BackupRepository, DamagedFile, LockedBackup, packPath } from './repository.ts';
+import { type BackupRepository, DamagedFile, LaterBackup, LockedBackup, packPath } from './repository.ts';
 
 /** Resolves to one finding for each damaged file. `only` names the packs to read, and saves the listing of all packs. */
 export async function verifyBackup(
@@ -10,7 +10,8 @@ export async function verifyBackup(
 ): Promise<DamagedFile[]> {
   const damaged = new Map<string, DamagedFile>();
   const note = (error: unknown): undefined => {
-    if (!(error instanceof DamagedFile) || error instanceof LockedBackup) throw error;
+    if (!(error instanceof DamagedFile) || error instanceof LockedBackup || error instanceof LaterBackup)
+      throw error;
     if (!damaged.has(error.path)) damaged.set(error.path, error);
   };
   const manifest = await repository.manifest(id).catch(note);

@@ -1,7 +1,9 @@
 /** Captures all groups of the cluster in one turn at this member, and gives their bytes step by step. */
+
 import { setMaxListeners } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
 import { SPARE_TIME } from '../../../base/admission/spare-time.ts';
+import { releaseVersion } from '../../../base/release/release-version.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart } from '../../../host/contract/backup.ts';
 import type { RunningCapability } from '../../../host/contract/capability.ts';
 import type { Host } from '../../../host/host.ts';
@@ -18,6 +20,9 @@ export interface CaptureTerms {
   /** What it is content with for a group that is not open at this member. All members are asked before the next one is. */
   readonly fallback: (typeof FALLBACKS)[number];
 }
+
+/** Read once, because an upgrade may replace the files of a running member. */
+const RELEASE = releaseVersion();
 
 export const FALLBACKS = ['nothing', 'stored copy', 'gap'] as const;
 
@@ -76,6 +81,8 @@ export class ClusterCapture implements BackupUnderWay {
       takenAtMs,
       clusterId: service.clusterId,
       consensus: config.protocol,
+      release: RELEASE,
+      clusterVersion: this.host.clusterVersion(),
       member: config.name,
       revision: parts.revision,
       withoutQuorum: [...(hasQuorum ? [] : [MAIN_GROUP]), ...lagging.flat()],
