@@ -6,8 +6,9 @@ import { CAPABILITIES } from '../../capabilities/list.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
+import { flagNamed, flagsWith } from '../../member/config/flags.ts';
 import { readIdentityFile } from '../../member/identity-file.ts';
-import { capabilitiesIn, LIVE_SETTINGS } from '../../member/managed/cluster-settings.ts';
+import { capabilitiesIn, LIVE_SETTINGS, REMEMBERED_FLAGS } from '../../member/managed/cluster-settings.ts';
 import { JOIN_CALLS } from '../../member/managed/declared-calls.ts';
 import { SLOW_JOIN_MS, TOKEN_TTL_MS } from '../../member/managed/limits.ts';
 import {
@@ -18,6 +19,7 @@ import {
   isLoopbackHost,
   managedConfig,
   peerUrlOf,
+  withoutTakenBack,
 } from '../../member/managed/managed-config.ts';
 import { MemberHome } from '../../member/managed/member-home.ts';
 import { renewObserverHome } from '../../member/managed/observer-home.ts';
@@ -28,7 +30,7 @@ import { JoinRefusal, parseJoinToken, pinOf } from '../../services/joining/join-
 import { callWithToken } from '../../services/joining/token-call.ts';
 import { EXIT_FAILED, EXIT_USAGE } from '../../terminal/process/exit-codes.ts';
 import { shellWord } from '../../terminal/process/help-layout.ts';
-import { noteStart, refuseRootInOthers } from '../../terminal/process/last-start.ts';
+import { noteStart, refuseRootInOthers, rememberedFlags } from '../../terminal/process/last-start.ts';
 import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
 import { exitServer } from '../../terminal/process/stop-asked.ts';
 import { processSources, runMember } from '../member/run-member.ts';
@@ -54,10 +56,7 @@ export async function runManaged(command: 'init' | 'join', givenArguments: reado
     const { ManagedMember } = await import('../../member/managed/managed-member.ts');
     const member = new ManagedMember({ home, given: line, log, tuning });
     await member.start();
-    const flags = [...line.flags]
-      .filter(([name, { text }]) => !NOT_FOR_UNITS.test(name) && home.record.setup.settings[name] !== text)
-      .map(([name, { text }]) => `--${name}=${text}`);
-    noteStart(home.directory, { command: 'join', flags }, log.warn);
+    noteFlags(home, line, log.warn);
     const hint = config.observe
       ? `not ready yet. Unless it copies data, check that a majority runs at ${config.observe.urls}. If the members have moved or the CA or the secrets were rotated while this observer was away, run \`synod join\` with a new token`
       : `not ready yet. Unless it copies data, check that a majority runs, that it reaches this member at ${config.advertisePeerUrls}, and that no copy of this data directory runs elsewhere. If the secrets were rotated while it was down, run \`synod join\` with a new token. If all addresses have changed, run \`synod join\` with a new token, --address and --update-peer-urls`;
@@ -84,17 +83,45 @@ async function prepare(
   givenArguments: readonly string[],
   warn: (message: string) => void,
 ) {
-  const line = readManagedLine(command, processSources(givenArguments), warn);
-  refuseRootInOthers(line.directory);
-  const existing = MemberHome.open(line.directory);
+  const given = readManagedLine(command, processSources(givenArguments), warn);
+  refuseRootInOthers(given.directory);
+  const existing = MemberHome.open(given.directory);
+  const line = existing === undefined ? given : withRemembered(given, warn);
   if (existing?.record.isFounding && command === 'init') correctSettings(existing, line);
   if (existing !== undefined) checkLaterStart(existing, line, warn);
   if (existing?.record.observes && line.token !== undefined)
     await renewObserverHome(existing, parseJoinToken(line.token, 'observer'), warn);
   else if (existing !== undefined && line.token !== undefined) await renewSecrets(existing, line.token, warn);
   const home = existing ?? (await (command === 'init' ? foundCluster : joinCluster)(line));
+  // The cluster knows the member from now on, even if this start is cut short.
+  if (existing === undefined && command === 'join') noteFlags(home, line, warn);
   if (existing !== undefined && line.flags.has('update-peer-urls')) await move(home, line, warn);
   return { line, home, config: await prepareMachine(command, home, line, warn) };
+}
+
+function withRemembered(line: ManagedLine, warn: (message: string) => void): ManagedLine {
+  const flags = new Map(line.flags);
+  // A member that moves leaves its former URLs behind.
+  const isWanted = (name: string): boolean =>
+    REMEMBERED_FLAGS.test(name) && !(name.endsWith('-urls') && flags.has('update-peer-urls'));
+  const known = flagsWith(line.sources.capabilities);
+  for (const [word, text] of rememberedFlags(line.directory, isWanted, warn)) {
+    const name = flagNamed(known, word);
+    if (name === undefined || flags.has(name)) continue;
+    flags.set(name, { text, origin: `--${name} (from the last start; --${name}= takes it back)` });
+  }
+  return { ...line, flags };
+}
+
+function noteFlags(
+  { directory, record }: MemberHome,
+  line: ManagedLine,
+  warn: (message: string) => void,
+): void {
+  const flags = [...withoutTakenBack(line.flags)]
+    .filter(([name, { text }]) => !NOT_FOR_UNITS.test(name) && record.setup.settings[name] !== text)
+    .map(([name, { text }]) => `--${name}=${text}`);
+  noteStart(directory, { command: 'join', flags }, warn);
 }
 
 /** For each start, once there is a home. Rejects with ConfigFailure. */
@@ -108,7 +135,8 @@ export async function prepareMachine(
   const zone = line.flags.get('zone')?.text;
   if (zone !== undefined) home.record = { ...home.record, zone };
   const namespacePortOffset = line.flags.get('namespace-port-offset')?.text;
-  if (namespacePortOffset !== undefined) home.record = { ...home.record, namespacePortOffset };
+  if (namespacePortOffset !== undefined)
+    home.record = { ...home.record, namespacePortOffset: namespacePortOffset || '0' };
   const config = managedConfig(home, settings, line, warn);
   for (const { problem, remedy } of conflictsOf(line.flags, settings)) warn(`${problem} ${remedy}`);
   const equipping = equipMachine(CAPABILITIES, config);

@@ -52,6 +52,9 @@ export const RESERVED_FLAGS =
 /** Flags that describe one machine or one start. */
 const OWN_FLAGS =
   /^(name|zone|witness|observe|leader-rank|namespace-port-offset|consensus|initial-cluster|force-new-cluster|give-up-groups|log.*|(peer|client)-.*|(?!backup-).*-(urls|dir|file|bin|user|node-meta))$/;
+/** The own flags that give a member its role, its addresses or the place of its data. Outside a set, they last until a start gives another value. */
+export const REMEMBERED_FLAGS =
+  /^(zone|witness|leader-rank|namespace-port-offset|wal-dir|.*-(urls|bin|user|node-meta))$/;
 /** Members have different working directories, so a path in these must be absolute. */
 const PATH_SETTINGS: Readonly<Record<string, RegExp>> = {
   'backup-target': /^(\w+:\/\/|$)/,

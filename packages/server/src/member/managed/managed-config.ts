@@ -17,7 +17,7 @@ import { type FlagName, flagNamed, flagsWith } from '../config/flags.ts';
 import type { GivenFlags } from '../config/given-flags.ts';
 import { configOfFlags } from '../config/read-config.ts';
 import { Values } from '../config/values.ts';
-import { capabilitiesIn, RESERVED_FLAGS } from './cluster-settings.ts';
+import { capabilitiesIn, REMEMBERED_FLAGS, RESERVED_FLAGS } from './cluster-settings.ts';
 import type { MemberHome, MemberPlace } from './member-home.ts';
 
 /** What the operator gave to one start. */
@@ -39,11 +39,12 @@ export const SET_OFFSET = 10;
 export function managedConfig(
   home: MemberHome,
   settings: ClusterSettings,
-  { flags: own, sources, embed, isOfSet }: ManagedStart,
+  { flags: givenFlags, sources, embed, isOfSet }: ManagedStart,
   warn: (message: string) => void = () => {},
 ): MemberConfig {
   const { capabilities } = sources;
   const known = flagsWith(capabilities);
+  const own = withoutTakenBack(givenFlags);
   const isWitness = booleanOf(new Values(own).of('witness'));
   const { consensus, observes, zone = '', namespacePortOffset = '0' } = home.record;
   if (own.has('observe') && observes === undefined)
@@ -98,6 +99,11 @@ export function managedConfig(
     home,
   );
   return embed?.(config) ?? config;
+}
+
+/** An empty value takes a remembered flag back. */
+export function withoutTakenBack(flags: GivenFlags): GivenFlags {
+  return new Map([...flags].filter(([name, { text }]) => text !== '' || !REMEMBERED_FLAGS.test(name)));
 }
 
 /** Checks what the capabilities need on this machine, and installs what they can. Rejects with ConfigFailure. */

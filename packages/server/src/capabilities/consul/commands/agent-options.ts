@@ -65,7 +65,7 @@ export function addAgent(program: Command): void {
       restartWith({ flags: ['--max-semi-space-size=1'], environment: {} });
       const { runAgent } = await import('./run-agent.ts');
       // Signal handlers and the connections of clients would keep the process alive.
-      exitServer(await runAgent(token, options));
+      exitServer(await runAgent(token, options, (flags) => void command.parseOptions(flags)));
     });
   for (const [name, { kind, help, default: given }] of Object.entries(DNS_FLAGS))
     if (name.startsWith('dns-'))

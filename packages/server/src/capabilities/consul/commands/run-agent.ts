@@ -5,7 +5,7 @@ import { textOfFile } from '@synod/network/files/file-text.ts';
 import { portOf } from '@synod/network/sockets/socket-url.ts';
 import { openLog } from '../../../base/log/open-log.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
-import { noteStart, refuseRootInOthers } from '../../../terminal/process/last-start.ts';
+import { noteStart, refuseRootInOthers, rememberedFlags } from '../../../terminal/process/last-start.ts';
 import { tellSystemd } from '../../../terminal/process/notify-parent.ts';
 import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import { AgentDirectory } from '../agent/agent-directory.ts';
@@ -37,8 +37,15 @@ export interface AgentCommandOptions extends Partial<Record<`${PortName}Port`, n
   readonly [other: string]: unknown;
 }
 
-/** @returns the exit code */
-export async function runAgent(token: string | undefined, options: AgentCommandOptions): Promise<number> {
+/** The flags that give an agent its addresses. They last until a start gives another value. */
+const REMEMBERED_FLAGS = /^(address|listen|.*-port)$/;
+
+/** @param addFlags parses further flags into `options` @returns the exit code */
+export async function runAgent(
+  token: string | undefined,
+  options: AgentCommandOptions,
+  addFlags: (flags: string[]) => void,
+): Promise<number> {
   // This hides the token from the list of processes.
   process.title = 'synod agent';
   const log = openLog({ level: 'info', format: 'auto', outputs: ['stderr'] });
@@ -51,6 +58,13 @@ export async function runAgent(token: string | undefined, options: AgentCommandO
         .catch(({ message }: Error) => log.error(`could not reload: ${message}`)),
   );
   try {
+    const given = lastingFlags(token);
+    const isWanted = (name: string): boolean =>
+      REMEMBERED_FLAGS.test(name) && !given.some((word) => word.split('=')[0] === `--${name}`);
+    const remembered = options.validate
+      ? []
+      : [...rememberedFlags(options.dataDir, isWanted, log.warn)].map(([name, text]) => `--${name}=${text}`);
+    addFlags(remembered);
     const paths = [...(options.configDir ?? []), ...(options.configFile ?? [])];
     const readFiles = () => readAgentFiles(paths, options.enableLocalScriptChecks === true);
     // Wrong flags and files are found before the cluster hears of this agent.
@@ -62,7 +76,7 @@ export async function runAgent(token: string | undefined, options: AgentCommandO
       ...settings,
       token: token ?? tokenBesideArguments(options),
       name: options.name ?? files.name,
-      address: options.address ?? files.address,
+      address: options.address || files.address,
       meta: files.meta,
     });
     // Scripts inherit the environment.
@@ -74,7 +88,7 @@ export async function runAgent(token: string | undefined, options: AgentCommandO
     const ending = Promise.race([agent.ended, ...signals]);
     if ((await Promise.race([ending, agent.start()])) === undefined) {
       started.resolve(agent);
-      noteStart(options.dataDir, { command: 'agent', flags: lastingFlags(token) }, log.warn);
+      noteStart(options.dataDir, { command: 'agent', flags: [...remembered, ...given] }, log.warn);
       log.info('the agent is ready', {
         node: identity.credential.name,
         address: identity.address,
