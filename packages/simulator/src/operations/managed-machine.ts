@@ -25,11 +25,14 @@ import {
 } from '@synod/coordination';
 import { askForRole } from '@synod/coordination/control/managed/admission.ts';
 import type { AutopilotSettings } from '@synod/coordination/control/managed/autopilot.ts';
+import type { StartProof } from '@synod/coordination/control/managed/restart-turn.ts';
 import { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
+import type { OwnAccount } from '@synod/coordination/control/ports.ts';
 import type { RecoveryCoordinator } from '@synod/coordination/control/recovery/coordinator.ts';
 import { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
 import type { RecoveryPorts } from '@synod/coordination/control/recovery/own-copies.ts';
 import type { GroupIdentity, RecoveryFacts } from '@synod/coordination/control/recovery/recovery-record.ts';
+import { CAPABILITY_FINDINGS } from '@synod/coordination/control/survey.ts';
 import { Tasks } from '@synod/coordination/control/task.ts';
 import {
   type ClusterSettings,
@@ -58,6 +61,13 @@ export interface ManagedWorld extends HostedWorld {
   restarting(machine: ManagedMachine): void;
 }
 
+export interface Release {
+  readonly name: string;
+  readonly fault: 'crashes' | 'losesDatabase' | undefined;
+}
+
+/** A capability that needs more than its group, as PostgreSQL does. */
+const DATABASE = 'database';
 const UPKEEP_MS = 500;
 /** A peer that a member refuses as removed stops after this long. */
 const REFUSAL_MS = 3_000;
@@ -75,6 +85,7 @@ export class ManagedMachine extends PilotingMember {
   isLost = false;
   /** Durable. */
   setup = firstSetup({});
+  release: Release = { name: 'first', fault: undefined };
   /** From its stop for new settings until it serves again. */
   isRestarting = false;
   /** Of the running process, which may have several lives. */
@@ -84,6 +95,8 @@ export class ManagedMachine extends PilotingMember {
   private readonly world: () => ManagedWorld;
   /** Durable. */
   private recoveryFacts: RecoveryFacts | undefined;
+  /** Durable. */
+  private proof: StartProof | undefined = { start: 'first', lacks: [] };
   private recovery: MemberRecovery | undefined;
   /** Defined from a stop within the process until the next life has opened. */
   private started: (() => void) | undefined;
@@ -160,6 +173,11 @@ export class ManagedMachine extends PilotingMember {
     };
   }
 
+  protected override describe(): OwnAccount {
+    const unserved = this.release.fault === 'losesDatabase' ? [DATABASE] : [];
+    return { ...super.describe(), capabilities: [DATABASE], unserved };
+  }
+
   protected override open(machine: CoordinationMachine, outputs: ConnectedOutputs): void {
     const recovery = new MemberRecovery(this.recoveryPorts(machine));
     this.recovery = recovery;
@@ -182,6 +200,7 @@ export class ManagedMachine extends PilotingMember {
     const life = super.createLife({ ...parts, strictReconfiguration: true, mayFeed });
     const { ports } = this.control!;
     this.settings!.attach(ports);
+    ports.members.serve(CAPABILITY_FINDINGS, () => []);
     this.mutant?.control?.(this.control!);
     this.coordinator = recovery.serve({
       ports,
@@ -255,6 +274,7 @@ export class ManagedMachine extends PilotingMember {
       describe: () => ({ version: this.setup.version, pin: '', conflicts: [] }),
     });
     this.mutant?.settings?.(settings);
+    settings.turns.resume(this.release.name, this.proof);
     const runtime = this.runtime((delayMs, job) =>
       this.around.queue.after(delayMs, () => this.settings === settings && this.run(job)),
     );
@@ -282,6 +302,9 @@ export class ManagedMachine extends PilotingMember {
     const ended = new Promise<false>((resolve) => {
       this.stoppedForRecovery = () => resolve(false);
     });
+    await Promise.race([settings.turns.watch(control!.ports), ended]);
+    if (this.life !== life) return;
+    this.proof = settings.turns.proofOf(this.release.name) ?? this.proof;
     if (life!.service.isLearner)
       await Promise.race([askForRole(control!.ports, this.autopilotSettings.voters), ended]);
     else

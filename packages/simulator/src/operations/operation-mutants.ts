@@ -5,6 +5,7 @@ import type { Timeouts } from '@synod/consensus/core/timeouts.ts';
 import type { ClusterClock } from '@synod/coordination/control/cluster-clock.ts';
 import type { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
 import type { Greeting } from '@synod/coordination/control/managed/set-entry.ts';
+import type { SetUpdate } from '@synod/coordination/control/managed/set-update.ts';
 import { MANAGED, type ManagedStanding } from '@synod/coordination/control/managed/standings.ts';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
 import { type MemberReport, REPORT } from '@synod/coordination/control/member-report.ts';
@@ -22,6 +23,7 @@ export interface OperationMutant extends Mutant {
   readonly shrinking?: (control: MemberControl) => MemberControl;
   /** Changes what a machine without data hears. */
   readonly greeting?: (greeting: Greeting) => Greeting;
+  readonly updating?: (update: SetUpdate) => void;
   /** Changes what the operator and the trials see. */
   readonly survey?: (survey: Survey) => void;
   readonly clock?: (clock: ClusterClock) => void;
@@ -142,6 +144,18 @@ export const OPERATION_MUTANTS: readonly OperationMutant[] = [
     of: 'MC9',
     what: 'only the command takes a setting back that the members cannot start with',
     settings: (settings) => void Object.assign(settings, { takeBack: async () => {} }),
+  },
+  {
+    name: 'ready-before-served',
+    of: 'MC15',
+    what: 'a member with a new release lets the next one go as soon as it answers',
+    settings: ({ turns }) => void Object.assign(turns, { changed() {} }),
+  },
+  {
+    name: 'broken-pod-waits',
+    of: 'MS6',
+    what: 'an update reaches a broken pod only after the sound ones',
+    updating: (update) => void Object.assign(update, { look: () => [] }),
   },
   {
     name: 'silence-counts-as-empty',

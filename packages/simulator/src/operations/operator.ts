@@ -11,6 +11,7 @@ import { require } from '../model/rule-broken.ts';
 import type { ManagedMachine } from './managed-machine.ts';
 import { MACHINES_MAX, type OperatedCluster } from './operated-cluster.ts';
 import { recoverWithout } from './recover-command.ts';
+import { RollingUpdate } from './rolling-update.ts';
 import { SetPlatform } from './set-platform.ts';
 
 const LISTED_MAX = 7;
@@ -52,6 +53,7 @@ export class Operator {
     const platform = new SetPlatform(cluster);
     const ofSet = [
       () => platform.restartSeveral(),
+      () => new RollingUpdate(cluster, platform).run(),
       () => this.resize(platform),
       () => this.loseVolume(platform),
     ];

@@ -14,7 +14,7 @@ import type { OperatedCluster } from './operated-cluster.ts';
 
 const LOOK_MS = 500;
 /** Then the platform kills a machine that was asked to stop. */
-const GRACE_MS = 60_000;
+export const GRACE_MS = 60_000;
 const NO_SURPLUS: SetShape = { size: 1, numberOf: () => 0 };
 
 export class SetPlatform {
@@ -31,7 +31,7 @@ export class SetPlatform {
     const away = new Set<ManagedMachine>();
     const restart = async (machine: ManagedMachine): Promise<void> => {
       const askedMs = cluster.nowMs;
-      const hasTurn = (await this.untilMayStop(machine, NO_SURPLUS)) && machine.isServing;
+      const hasTurn = (await this.untilMayStop(machine)) && machine.isServing;
       // A later stop may be right without a majority, because a fault may have cut the machine off.
       if (hasTurn && cluster.nowMs - askedMs < ALL_STOP_MS) away.add(machine);
       const voters = cluster.votersOf(undefined);
@@ -124,7 +124,7 @@ export class SetPlatform {
   }
 
   /** Resolves to false if the process ends first, or the grace period does. */
-  private async untilMayStop(machine: ManagedMachine, shape: SetShape): Promise<boolean> {
+  async untilMayStop(machine: ManagedMachine, shape = NO_SURPLUS): Promise<boolean> {
     const { cluster } = this;
     const { settings } = machine;
     if (settings === undefined) return false;

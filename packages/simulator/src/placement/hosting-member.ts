@@ -11,7 +11,12 @@ import { type MemberCopies, tryWrite } from '@synod/coordination/control/copy-fa
 import type { ObstacleWords } from '@synod/coordination/control/departures.ts';
 import { DroppedGroups } from '@synod/coordination/control/dropped-groups.ts';
 import { type MemberControl, openControl } from '@synod/coordination/control/member-control.ts';
-import type { ControlLog, ControlPorts, ControlRuntime } from '@synod/coordination/control/ports.ts';
+import type {
+  ControlLog,
+  ControlPorts,
+  ControlRuntime,
+  OwnAccount,
+} from '@synod/coordination/control/ports.ts';
 import { SimulatedMember } from '../members/simulated-member.ts';
 import { SimulatedQuestions } from '../members/simulated-questions.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
@@ -170,6 +175,10 @@ export class HostingMember extends SimulatedMember {
     this.copies.clear();
   }
 
+  protected describe(): OwnAccount {
+    return { release: '', capabilities: [], flags: {}, findings: [] };
+  }
+
   private reached(id: string): HostingMember | undefined {
     return this.hosted().hosts.find((host) => host.id === id && (host === this || this.isLinkedTo(host)));
   }
@@ -193,7 +202,7 @@ export class HostingMember extends SimulatedMember {
       reaches: (id) => this.reached(id) !== undefined,
       roundTripMs: (id) => transport.roundTrip?.(memberId(id))?.smoothedMs,
       isDiskNearFloor: () => Number.isFinite(this.disk.capacityBytes),
-      describe: async () => ({ release: '', capabilities: [], flags: {}, findings: [] }),
+      describe: async () => this.describe(),
     };
   }
 

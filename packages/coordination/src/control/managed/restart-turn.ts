@@ -4,7 +4,7 @@ import { keyspaceModule } from '../../keyspace/keyspace-module.ts';
 import { isPlainLearner, key } from '../../state/values.ts';
 import type { MemberControl } from '../member-control.ts';
 import type { ControlPorts } from '../ports.ts';
-import { takeSurvey } from '../survey.ts';
+import { idsOf, spareOf, takeSurvey } from '../survey.ts';
 import { isServedElsewhere, lacksOf } from './lacks.ts';
 import { type StandingMember, standingsOf } from './standings.ts';
 import { type TurnMember, TurnRule, UPGRADE_TURN_KEY } from './turn-rule.ts';
@@ -15,10 +15,18 @@ const OUTAGE_MS = 15_000;
 const OBSERVER_TURN_MS = 5_000;
 const OBSERVER_TURNS_MAX = 30;
 
+/** What a member of a set keeps on disk, because its platform makes changes between two processes. */
+export interface StartProof {
+  /** Stands for the last release and command line with which the member has served. */
+  readonly start: string;
+  /** What it did not serve then. */
+  readonly lacks: readonly string[];
+}
+
 /** It outlasts the restarts within a process. */
 export class RestartTurns {
   /** What the member did not serve at its last turn. A change need not mend that. */
-  lacks: readonly string[] = [];
+  private lacks: readonly string[] = [];
   /** See `TurnStanding`. */
   lost: readonly string[] = [];
   private rule: TurnRule | undefined;
@@ -59,6 +67,17 @@ export class RestartTurns {
     return true;
   }
 
+  /** For a new process. The same start as before is no change, so nothing waits for it. */
+  resume(start: string, proof: StartProof | undefined): void {
+    this.lacks = proof?.lacks ?? [];
+    if (proof?.start !== start) this.changed();
+  }
+
+  /** Undefined: the member has yet to serve again. */
+  proofOf(start: string): StartProof | undefined {
+    return this.lost.length === 0 ? { start, lacks: this.lacks } : undefined;
+  }
+
   /** The member starts with other settings or another release. */
   changed(): void {
     this.lost = ['anything'];
@@ -73,7 +92,10 @@ export class RestartTurns {
     const { lost } = this;
     if (lost.length === 0) return;
     const survey = await takeSurvey(ports);
-    if (this.lost !== lost || !survey.groups[0]!.current.some(({ id }) => id === self)) return;
+    const { current, voterSets } = survey.groups[0]!;
+    // A member that hears only a minority cannot tell what the others serve.
+    const isInformed = idsOf(current).includes(self) && spareOf(current, voterSets) >= 0;
+    if (this.lost !== lost || !isInformed) return;
     const lacks = lacksOf(survey, self);
     const missing = lacks.filter((lack) => !this.lacks.includes(lack));
     const isOutage = !missing.some((lack) => isServedElsewhere(survey, lack));
@@ -83,7 +105,7 @@ export class RestartTurns {
   }
 }
 
-export function turnMembers(members: readonly StandingMember[]): TurnMember[] {
+function turnMembers(members: readonly StandingMember[]): TurnMember[] {
   return members
     .filter((member) => !isPlainLearner(member))
     .map(({ id, isLearner, standing }) => ({ id, isVoter: !isLearner, standing }));

@@ -11,21 +11,32 @@ export interface PodFacts {
   readonly isTerminating: boolean;
 }
 
-export interface SetPods {
-  readonly size: number;
-  readonly pods: readonly PodFacts[];
-  /** The number of the pod that looks. */
-  readonly self: number;
-  /** This pod was not ready at its last look either. */
-  readonly isStuck: boolean;
-}
+/** A pod that is unready for less time may only be starting again. It should not get a template that nobody has tried. */
+export const BROKEN_AFTER_MS = 15_000;
 
-export function podsToReplace({ size, pods, self, isStuck }: SetPods): number[] {
-  const outdated = pods.filter(({ isUpdated, isTerminating }) => !isUpdated && !isTerminating);
-  const updated = pods.filter(({ isUpdated }) => isUpdated);
-  // No pod gets ready without the others. A pod that runs the new template is the only evidence for that template.
-  const isAllowed = pods.some(({ isReady }) => isReady)
-    ? pods.length === size && updated.every(({ isReady }) => isReady)
-    : isStuck && updated.some(({ number }) => number === self);
-  return isAllowed ? outdated.flatMap(({ number, isReady }) => (isReady ? [] : number)) : [];
+export class SetUpdate {
+  private readonly self: number;
+  /** By number: when an outdated pod was first seen unready. */
+  private unreadySinceMs = new Map<number, number>();
+
+  /** @param self the number of the pod that looks */
+  constructor(self: number) {
+    this.self = self;
+  }
+
+  /** Returns the numbers of the pods to delete. Call it often, with no pods while there is no update. */
+  look(pods: readonly PodFacts[], size: number, nowMs: number): number[] {
+    const unready = pods.filter((pod) => !pod.isUpdated && !pod.isReady && !pod.isTerminating);
+    this.unreadySinceMs = new Map(
+      unready.map(({ number }) => [number, this.unreadySinceMs.get(number) ?? nowMs]),
+    );
+    const updated = pods.filter(({ isUpdated }) => isUpdated);
+    // Without a majority no pod is ready. Then a pod that runs with the new template is the only evidence for that template.
+    const isTrusted = pods.some(({ isReady }) => isReady)
+      ? pods.length === size && updated.every(({ isReady }) => isReady)
+      : updated.some(({ number }) => number === this.self);
+    return [...this.unreadySinceMs].flatMap(([number, sinceMs]) =>
+      isTrusted && nowMs - sinceMs >= BROKEN_AFTER_MS ? number : [],
+    );
+  }
 }

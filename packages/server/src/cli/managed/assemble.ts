@@ -1,6 +1,7 @@
 /** `synod assemble`: runs one machine of a set. Without data it waits until it can found or join the cluster. */
 
 import { hostname } from 'node:os';
+import { SetUpdate } from '@synod/coordination/control/managed/set-update.ts';
 import { Tasks } from '@synod/coordination/control/task.ts';
 import { ConfigFailure, refuse } from '../../base/flags/config-problem.ts';
 import type { Log } from '../../base/log/log.ts';
@@ -70,7 +71,7 @@ async function start(
   const empty = new EmptyMachine(line, set, log);
   let answers: SetPortAnswers = empty;
   await openSetPort(placeOf(line), () => answers, log);
-  keepUpdatesGoing(set, () => answers, log);
+  keepUpdatesGoing(set, log);
   const home = existing ?? (await empty.enter(tuning.stopping!));
   if (existing?.record.isFounding) correctSettings(home, line);
   await deleteIfHandedOver(home).catch(({ message }: Error) =>
@@ -89,18 +90,11 @@ async function start(
   return member;
 }
 
-function keepUpdatesGoing(
-  { statefulSet, number: self }: MemberSet,
-  answers: () => SetPortAnswers,
-  log: Log,
-): void {
+function keepUpdatesGoing({ statefulSet, number }: MemberSet, log: Log): void {
   if (statefulSet === undefined) return;
-  let wasReady = true;
+  const update = new SetUpdate(number);
   new Tasks(NODE_RUNTIME, log).repeat('look for outdated pods', SET_UPDATE_MS, async () => {
-    const isReady = (await answers().unreadiness()) === undefined;
-    const isStuck = !isReady && !wasReady;
-    wasReady = isReady;
-    const deleted = await statefulSet.unblockUpdate({ self, isStuck });
+    const deleted = await statefulSet.unblockUpdate(update);
     if (deleted.length > 0)
       log.warn(`deleted the outdated pods ${deleted.join(', ')}, because they are not ready`);
   });

@@ -109,6 +109,9 @@ function withRemembered(line: ManagedLine, warn: (message: string) => void): Man
     const name = flagNamed(known, word);
     if (name === undefined || flags.has(name)) continue;
     flags.set(name, { text, origin: `--${name} (from the last start; --${name}= takes it back)` });
+    // An operator who has left the flag out may expect its port to close.
+    if (name.startsWith('listen-'))
+      warn(`keeps --${name}=${text} from its last start. --${name}= takes it back`);
   }
   return { ...line, flags };
 }

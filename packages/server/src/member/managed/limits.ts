@@ -31,7 +31,7 @@ export const SET_LOOK_MS = 1_500;
 /** How often the leader of a set compares the platform's secrets with the cluster's, unless the cluster's have changed. */
 export const SET_SECRETS_MS = 10_000;
 /** How often a pod checks whether an update of its StatefulSet is stuck. */
-export const SET_UPDATE_MS = 10_000;
+export const SET_UPDATE_MS = 3_000;
 export const SET_SIZE_MAX = 64;
 
 /** Every further voter slows each write. */

@@ -3,6 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ProtocolName } from '@synod/consensus';
+import type { StartProof } from '@synod/coordination/control/managed/restart-turn.ts';
 import type { ClusterSetup } from '@synod/coordination/setup/setup-module.ts';
 import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 import { makeDirectory, writeWhole } from '@synod/network/files/durable-files.ts';
@@ -34,8 +35,8 @@ export interface HomeRecord extends MemberPlace {
   readonly restoredFrom?: string | undefined;
   /** Only in a set. `left`: it ran until the cluster had taken over all its data. */
   readonly removal?: 'left' | 'removed';
-  /** Only in a set: a hash of the last release and command line that served, and `RestartTurns.lacks`. */
-  readonly proven?: { readonly start: string; readonly lacks: readonly string[] };
+  /** Only in a set. */
+  readonly proof?: StartProof;
   /** Secret. Keys for rotations that may yet begin. */
   readonly offeredKeys?: readonly string[] | undefined;
   /** The authorities are the newest that the member has seen. The settings are the newest with which it could start. */

@@ -64,9 +64,7 @@ export class SetMember implements SetPortAnswers {
     });
     const { arguments: words, environment } = parts.given.sources;
     this.startHash = hash('sha256', JSON.stringify([releaseVersion(), words, environment['POD_TEMPLATE']]));
-    const { turns } = this.member.settings;
-    turns.lacks = home.record.proven?.lacks ?? [];
-    if (home.record.proven?.start !== this.startHash) turns.changed();
+    this.member.settings.turns.resume(this.startHash, home.record.proof);
     this.failed = this.member.failed;
     this.ready = this.member.ready.then(() => {
       this.isReady = true;
@@ -146,12 +144,10 @@ export class SetMember implements SetPortAnswers {
     return this.member.control?.ports.cluster.machine.directory.list() ?? [];
   }
 
-  /** The next start with the same release and command line is no change, so it is ready without waiting for every capability. */
   private noteProof(): void {
     const { home } = this.parts;
-    const { lost, lacks } = this.member.settings.turns;
-    const proven = { start: this.startHash, lacks };
-    if (lost.length === 0 && !isDeepStrictEqual(proven, home.record.proven)) home.update({ proven });
+    const proof = this.member.settings.turns.proofOf(this.startHash);
+    if (proof !== undefined && !isDeepStrictEqual(proof, home.record.proof)) home.update({ proof });
   }
 
   /** Once for each start, so that members with different command lines do not undo each other's changes for ever. */

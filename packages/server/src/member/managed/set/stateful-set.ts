@@ -4,11 +4,7 @@ import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { text as textOf } from 'node:stream/consumers';
-import {
-  type PodFacts,
-  podsToReplace,
-  type SetPods,
-} from '@synod/coordination/control/managed/set-update.ts';
+import type { PodFacts, SetUpdate } from '@synod/coordination/control/managed/set-update.ts';
 import { refuse } from '../../../base/flags/config-problem.ts';
 
 const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -75,15 +71,17 @@ export class StatefulSet {
     return (await this.call<StatefulSetObject>(this.ownPath)).spec.replicas;
   }
 
-  /** Deletes the pods of `podsToReplace`, and resolves to their names. */
-  async unblockUpdate(own: Pick<SetPods, 'self' | 'isStuck'>): Promise<string[]> {
+  /** Deletes the pods that the update chooses, and resolves to their names. */
+  async unblockUpdate(update: SetUpdate): Promise<string[]> {
     const { spec, status } = await this.call<StatefulSetObject>(this.ownPath);
     const { replicas: size, updateStrategy } = spec;
-    if (status.readyReplicas === size || status.updatedReplicas === status.replicas) return [];
+    const mayBeStuck = status.readyReplicas !== size && status.updatedReplicas !== status.replicas;
     const pathOf = (number: number): string =>
       `/api/v1/namespaces/${this.namespace}/pods/${this.name}-${number}`;
     const found = await Promise.all(
-      Array.from({ length: size }, (_, number) => this.call<Pod>(pathOf(number)).catch(() => undefined)),
+      Array.from({ length: mayBeStuck ? size : 0 }, (_, number) =>
+        this.call<Pod>(pathOf(number)).catch(() => undefined),
+      ),
     );
     const firstUpdated =
       updateStrategy.type === 'OnDelete' ? size : (updateStrategy.rollingUpdate?.partition ?? 0);
@@ -94,11 +92,8 @@ export class StatefulSet {
       isReady: conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') === true,
       isTerminating: metadata.deletionTimestamp !== undefined,
     });
-    const numbers = podsToReplace({
-      ...own,
-      size,
-      pods: found.flatMap((pod, at) => (pod ? factsOf(pod, at) : [])),
-    });
+    const pods = found.flatMap((pod, number) => (pod ? factsOf(pod, number) : []));
+    const numbers = update.look(pods, size, performance.now());
     for (const number of numbers)
       await this.call(pathOf(number), 'DELETE', { preconditions: { uid: found[number]!.metadata.uid } });
     return numbers.map((number) => `${this.name}-${number}`);
