@@ -90,6 +90,8 @@ export class SnapshotExchange {
     if (message.kind === 'acknowledgement') this.sender.acknowledged(from, message);
     else if (message.kind === 'request') this.requested(from, logIndex(message.atLeast));
     else if (message.kind === 'offer') this.receiver.offered(from, message);
+    else if (message.kind === 'probe') this.transmit(from, { kind: 'ready', file: message.file });
+    else if (message.kind === 'ready') this.sender.ready(from, message.file);
     else this.receiver.received(from, message);
   }
 

@@ -54,7 +54,11 @@ export type SnapshotMessage =
    * The sender lost its state and asks for one that holds at least this entry. The answer is an offer with an empty
    * `install`.
    */
-  | { readonly kind: 'request'; readonly atLeast: number };
+  | { readonly kind: 'request'; readonly atLeast: number }
+  /** Asks whether the receiver takes a file that is still being made. Earlier releases read it as a chunk of no transfer, and drop it. */
+  | { readonly kind: 'probe'; readonly file: SnapshotFileId }
+  /** The answer to a probe. Only then may an offer have the size GROWING. */
+  | { readonly kind: 'ready'; readonly file: SnapshotFileId };
 
 /** The size in an offer of a file that is still being made. A second offer tells the real size. */
 export const GROWING = Number.MAX_SAFE_INTEGER;
@@ -63,8 +67,9 @@ const CODE_OFFER = 1;
 const CODE_CHUNK = 2;
 const CODE_ACKNOWLEDGEMENT = 3;
 const CODE_REQUEST = 4;
-/** Releases before 0.11 ignore it, and take the second offer. */
+/** Earlier releases warn of these codes. So each is sent only in answer to a message that those releases never send. */
 const CODE_EARLY_OFFER = 5;
+const CODE_READY = 6;
 
 const STATES: readonly ReceiverState[] = ['receiving', 'verifying', 'installed', 'refused'];
 
@@ -96,6 +101,11 @@ export function encodeSnapshotMessage(message: SnapshotMessage): Uint8Array {
     case 'request':
       writer.u8(CODE_REQUEST);
       writer.varint(message.atLeast);
+      break;
+    case 'probe':
+      return encodeSnapshotMessage({ ...message, kind: 'chunk', offset: GROWING, bytes: new Uint8Array(0) });
+    case 'ready':
+      begin(CODE_READY, message.file);
       break;
     default:
       unreachable(message);
@@ -129,8 +139,12 @@ function decodeBody(reader: ByteReader, code: number, file: SnapshotFileId): Sna
         sizeBytes: reader.varint(),
         install: reader.bytes(),
       };
-    case CODE_CHUNK:
-      return { kind: 'chunk', file, offset: reader.varint(), bytes: reader.bytes() };
+    case CODE_CHUNK: {
+      const chunk = { kind: 'chunk', file, offset: reader.varint(), bytes: reader.bytes() } as const;
+      return chunk.offset === GROWING ? { kind: 'probe', file } : chunk;
+    }
+    case CODE_READY:
+      return { kind: 'ready', file };
     case CODE_ACKNOWLEDGEMENT: {
       const state = STATES[reader.u8()];
       if (state === undefined) throw new MalformedBytes('an unknown receiver state');

@@ -35,6 +35,8 @@ interface Transfer {
   image: 'planning' | 'whole' | (() => StateImage);
   /** Undefined until there is a file that is new enough. */
   file: SnapshotFile | undefined;
+  /** The unfinished file about which the receiver was asked. */
+  probed?: SnapshotFile;
   /** The receiver has all bytes below this offset. */
   acknowledged: number;
   /** All bytes below this offset were sent since the last offer. */
@@ -221,6 +223,14 @@ export class SnapshotSender {
     }
   }
 
+  /** The receiver has answered a probe, so its release takes a file that is still being made. */
+  ready(from: MemberId, id: SnapshotFileId): void {
+    const transfer = this.transfers.get(from);
+    const file = this.making?.file;
+    if (file === undefined || !sameFile(file.id, id) || transfer?.probed !== file) return;
+    if (transfer.file === undefined && file.meta.index >= transfer.atLeast) this.assign(transfer, file);
+  }
+
   /** Gives each transfer a file, or begins to make one. */
   assignFiles(): void {
     if (this.stopped) return;
@@ -284,8 +294,12 @@ export class SnapshotSender {
     production.onGrowth = (isWhole) => {
       if (!isWanted() || production.readableBytes <= SNAPSHOT_MESSAGE_BYTES) return;
       if (isWhole) file.sizeBytes = production.readableBytes;
-      if (isWhole || transfer.file === undefined) this.assign(transfer, file);
-      else this.sendChunks(transfer, file);
+      if (isWhole) this.assign(transfer, file);
+      else if (transfer.file !== undefined) this.sendChunks(transfer, file);
+      else {
+        transfer.probed = file;
+        this.ports.send(transfer.to, { kind: 'probe', file: id });
+      }
     };
   }
 

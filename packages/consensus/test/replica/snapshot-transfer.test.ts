@@ -147,6 +147,21 @@ for (const protocol of ['raft', 'paxos'] as const) {
       assert.equal(kinds(leader).filter((kind) => kind === 'snapshotSent').length, 1);
     });
 
+  test(`${protocol}: a member of 0.10 gets a large file, and no message that it cannot read`, () => {
+    const { cluster, leader, laggard } = laggingCluster(protocol, 'x'.repeat(30_000));
+    const codes = new Set<number>();
+    cluster.loses = (_from, to, lane, bytes) => {
+      if (lane !== 'snapshot' || to !== laggard) return false;
+      codes.add(bytes[1]!);
+      // That release knows the codes 1 to 4, and drops a chunk that belongs to no transfer.
+      return bytes[1]! > 4 || decodeSnapshotMessage(bytes).kind === 'probe';
+    };
+    cluster.start(laggard);
+    cluster.tick(40);
+    assertSameState(laggard, leader);
+    assert.deepEqual([...codes].sort(), [1, 2]);
+  });
+
   test(`${protocol}: the log after a snapshot is kept while the snapshot is made`, () => {
     const { cluster, leader, laggard } = laggingCluster(protocol);
     const capture = leader.machine.capture.bind(leader.machine);
