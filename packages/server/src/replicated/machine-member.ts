@@ -30,7 +30,7 @@ import { findMissingEntry } from '../member/damage.ts';
 import type { MemberIdentity } from '../member/identity-file.ts';
 import { StartFailure } from '../member/start-failure.ts';
 import type { AnyMachine } from './machine/application.ts';
-import { announcedVersion, announcementOf } from './machine/cluster-record.ts';
+import { announcedVersion } from './machine/cluster-record.ts';
 import { describeDifference, describeDispute, type StateDifference } from './machine/comparison.ts';
 import { encodeBody } from './machine/entries.ts';
 import {
@@ -44,6 +44,7 @@ import { errorOf, MachineCalls } from './machine/machine-calls.ts';
 import { PeerTalk } from './machine/peer-talk.ts';
 import type { CommandOutcome } from './machine/remembered-ids.ts';
 import { UNUSABLE_MARK } from './machine/state-files.ts';
+import { UpgradeTrial } from './machine/upgrade-trial.ts';
 import { type MachineImage, STALLED, UserMachine } from './machine/user-machine.ts';
 import { ReplicaMembership } from './replica-membership.ts';
 
@@ -79,6 +80,7 @@ export interface MachineMemberParts {
   readonly electionTimeoutMs: number;
   readonly whenDiffers?: 'stop' | 'fetch' | undefined;
   readonly rememberedIds?: number | undefined;
+  readonly upgradeTrialMs?: number | undefined;
   readonly disk: Disk;
   readonly clock: Clock;
   readonly transport: Transport;
@@ -102,6 +104,7 @@ interface Running {
   readonly membership: ReplicaMembership;
   readonly talk: PeerTalk;
   readonly calls: MachineCalls;
+  readonly trial: UpgradeTrial;
 }
 
 export class MachineMember {
@@ -142,13 +145,17 @@ export class MachineMember {
     });
   }
 
-  /** Both are undefined until `open` has resolved. */
+  /** All three are undefined until `open` has resolved. */
   get replica(): Replica | undefined {
     return this.running?.replica;
   }
 
   get membership(): ReplicaMembership | undefined {
     return this.running?.membership;
+  }
+
+  get trial(): UpgradeTrial | undefined {
+    return this.running?.trial;
   }
 
   /** Why this member's state may not answer now, or undefined. */
@@ -185,17 +192,21 @@ export class MachineMember {
     const { whyUnusable } = this.state;
     if (whyUnusable !== undefined)
       this.parts.log.warn(`This member fetches the state of another, because ${whyUnusable}.`);
-    this.announce();
+    const { replica, trial } = this.running;
+    trial.start(
+      replica.status().lastIndex === 0 && this.parts.identity.founders.some(({ id }) => id === this.id),
+    );
   }
 
   tick(): void {
     if (this.running === undefined || this.stopping !== undefined) return;
-    const { replica, proposals, membership, talk, calls } = this.running;
+    const { replica, proposals, membership, talk, calls, trial } = this.running;
     replica.tick();
     proposals.leaderChanged(replica.wayUp);
     membership.tick();
     talk.tick();
     calls.tick();
+    if (!this.hasEnded) trial.tick();
     if (this.state.tick())
       this.parts.log.warn(`Answers wait, because ${STALLED}. If it hangs, end the process.`);
     if (++this.ticks % TICKS_PER_ELECTION === 0) this.state.commitSoon();
@@ -234,6 +245,7 @@ export class MachineMember {
   end(why: string): void {
     this.hasEnded = true;
     this.running?.calls.end(why);
+    this.running?.trial.stop(why);
     this.running?.proposals.stop();
     this.running?.membership.stop();
   }
@@ -274,13 +286,27 @@ export class MachineMember {
   }
 
   /** Makes the name, the version and this start known. The others then notice if this member comes back without its data. */
-  private announce(): void {
-    const { name, peerUrls } = this.parts;
+  private announcer(replica: Replica, proposals: Proposals<CommandOutcome>): UpgradeTrial {
+    const { name, peerUrls, clock, upgradeTrialMs = 0 } = this.parts;
     const { version, machine } = this.state.application;
-    const clientUrls = announcementOf(version, machine.commandCodec !== undefined);
-    const command = { module: 'members', kind: 'publish', id: this.id, name, peerUrls, clientUrls } as const;
-    this.running!.proposals.propose(encodeBody({ kind: 'members', command }), (failure) => {
-      if (failure === 'timeout') this.announce();
+    return new UpgradeTrial({
+      self: this.id,
+      own: { version, hasCodec: machine.commandCodec !== undefined },
+      trialMs: upgradeTrialMs,
+      record: this.state.record,
+      replica,
+      nowMs: () => clock.nowMs(),
+      publish: (clientUrls, done) => {
+        const command = {
+          module: 'members',
+          kind: 'publish',
+          id: this.id,
+          name,
+          peerUrls,
+          clientUrls,
+        } as const;
+        proposals.propose(encodeBody({ kind: 'members', command }), done);
+      },
     });
   }
 
@@ -359,7 +385,7 @@ export class MachineMember {
       onLoss: (what) =>
         this.warnOnce(`A command has ${what}. Submit plain data, or give the machine a \`commandCodec\`.`),
     });
-    return { replica, life, proposals, membership, talk, calls };
+    return { replica, life, proposals, membership, talk, calls, trial: this.announcer(replica, proposals) };
   }
 
   private async openReplica(): Promise<Replica> {

@@ -27,6 +27,7 @@ export type {
   MachineSettings,
   ReplicatedMachine,
 } from './machine/state-machines.ts';
+export type { UpgradeStatus } from './machine/upgrade-trial.ts';
 export type { WrittenBackup } from './machine-backups.ts';
 export type { AskOptions, SubmitOptions } from './machine-member.ts';
 export type { ReplicaMember } from './replica-membership.ts';

@@ -12,7 +12,7 @@ import { CLOCK } from '../base/runtime/runtime.ts';
 import { replicaObserver } from '../member/events.ts';
 import type { MemberIdentity } from '../member/identity-file.ts';
 import { type LeaderJob, LeaderJobs } from './leader-jobs.ts';
-import { announcedVersion } from './machine/cluster-record.ts';
+import { runBy } from './machine/cluster-record.ts';
 import { TICK_SPREAD, TICKS_PER_ELECTION } from './machine/limits.ts';
 import type { MachineImage } from './machine/user-machine.ts';
 import { type WrittenBackup, writeBackup } from './machine-backups.ts';
@@ -193,6 +193,11 @@ export class ReplicatedMember<Command, Result, Query, Answer>
     await this.membership().remove(nameOrAddress);
   }
 
+  async finishUpgrade(): Promise<void> {
+    this.member.refuseIfEnded();
+    await this.member.trial!.finish();
+  }
+
   status(): ReplicationStatus {
     const { member, leader, isLeader, failure } = this;
     const { name, tenant: group } = this.home.config;
@@ -209,6 +214,7 @@ export class ReplicatedMember<Command, Result, Query, Answer>
       appliedIndex: member.state.appliedIndex,
       machineVersion: member.state.application.version,
       agreedVersion: member.state.record.agreedVersion,
+      upgrade: member.trial!.status,
       pendingCommands: member.pendingCount,
       doubt: member.doubt,
       failure,
@@ -291,7 +297,7 @@ export class ReplicatedMember<Command, Result, Query, Answer>
       ...members[at]!,
       isConnected: facts.id === member.id || this.network.transport.reaches(toMemberId(facts.id)),
       matchIndex: confirmed.find(({ id }) => id === facts.id)?.matchIndex,
-      machineVersion: announcedVersion(facts),
+      machineVersion: runBy(facts).version || undefined,
     }));
   }
 

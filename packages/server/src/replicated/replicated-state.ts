@@ -56,6 +56,13 @@ export interface ReplicatedState<Command, Result, Query, Answer> extends AsyncDi
    * @throws InvalidError if the other members that run would be no majority
    */
   removeMember(nameOrAddress: string): Promise<void>;
+  /**
+   * Ends the trial of an upgrade, and with it the way back. Call it at any member, while all members run. Resolves when the cluster uses
+   * the new `machineVersion` and formats, also if it did so before.
+   * @throws InvalidError if some members still lack the new program after seven election timeouts
+   * @throws OutcomeUnknownError if some members have not answered by then
+   */
+  finishUpgrade(): Promise<void>;
   /** This member's view of the cluster. It asks nobody, and also works after a failure. */
   status(): ReplicationStatus;
   /** A page in Prometheus's text format, for all open groups that share this member's port. */

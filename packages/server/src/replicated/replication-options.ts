@@ -69,12 +69,17 @@ export interface ReplicationOptions {
   readonly whenDiffers?: 'stop' | 'fetch' | undefined;
   /** How many of the latest ids of `submit` are remembered with their results. Default: 100,000. */
   readonly rememberedIds?: number | undefined;
+  /**
+   * How long all members run a new program before the cluster uses its `machineVersion`, its first `commandCodec` and newer formats of
+   * the library. Until then, or until `finishUpgrade()`, they can go back. From 0, the default, to `Infinity`. Give it to all members.
+   */
+  readonly upgradeTrialMs?: number | undefined;
 }
 
 /** The checked options. `tenant` is the group's name, and `dataDirectory` is the group's own. */
 export interface ReplicationConfig
   extends IdentityConfig,
-    Pick<ReplicationOptions, 'restoreFrom' | 'whenDiffers' | 'rememberedIds'> {
+    Pick<ReplicationOptions, 'restoreFrom' | 'whenDiffers' | 'rememberedIds' | 'upgradeTrialMs'> {
   readonly listenUrl: string;
   readonly electionTimeoutMs: number;
   readonly log: Log;
@@ -99,6 +104,7 @@ const OPTIONS: OptionNames<ReplicationOptions> = {
   restoreFrom: true,
   whenDiffers: true,
   rememberedIds: true,
+  upgradeTrialMs: true,
 };
 const TOKEN = 'replicated';
 const SILENT: Log = {
@@ -136,6 +142,7 @@ export function configOf(options: ReplicationOptions, what = 'replicate()'): Rep
     restoreFrom: restoreFrom === undefined ? undefined : checkFile('`restoreFrom`', restoreFrom),
     whenDiffers: options.whenDiffers,
     rememberedIds: options.rememberedIds,
+    upgradeTrialMs: options.upgradeTrialMs,
   };
 }
 
@@ -165,12 +172,17 @@ export function checkFile(what: string, file: unknown): string {
 }
 
 function checkValues(options: ReplicationOptions): void {
-  const { group, logger } = options;
+  const { group, logger, upgradeTrialMs = 0 } = options;
   checkChoice('protocol', options.protocol, ['raft', 'paxos']);
   checkChoice('whenDiffers', options.whenDiffers, ['stop', 'fetch']);
   checkChoice('tls.checksAddress', options.tls?.checksAddress, [true, false]);
   checkMilliseconds('electionTimeoutMs', options.electionTimeoutMs);
   checkWhole('rememberedIds', options.rememberedIds, 1, REMEMBERED_IDS_MAX);
+  if (!(typeof upgradeTrialMs === 'number' && upgradeTrialMs >= 0))
+    throw new InvalidError(
+      `\`upgradeTrialMs\` is the ${typeof upgradeTrialMs} ${String(upgradeTrialMs)}`,
+      'Give a number of milliseconds, from 0 to Infinity.',
+    );
   if (
     group !== undefined &&
     !(typeof group === 'string' && isGroupName(group) && group.length <= GROUP_NAME_LENGTH_MAX)

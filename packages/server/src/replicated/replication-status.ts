@@ -1,6 +1,7 @@
 /** What a member tells about itself: its status, and its metrics for Prometheus. */
 import { DISK_BOUNDS, Distribution, doubling } from '../base/metrics/distribution.ts';
 import type { MetricFamilies } from '../base/metrics/families.ts';
+import type { UpgradeStatus } from './machine/upgrade-trial.ts';
 import type { ReplicaMember } from './replica-membership.ts';
 
 /** One member's view at one moment, as plain data. */
@@ -25,8 +26,10 @@ export interface ReplicationStatus {
   readonly appliedIndex: number;
   /** The `machineVersion` of this member's program. */
   readonly machineVersion: number;
-  /** The `machineVersion` that all members have reached. */
+  /** The `machineVersion` that the cluster uses. All members have reached it. */
   readonly agreedVersion: number;
+  /** Whether there is a way back, and what waits. */
+  readonly upgrade: UpgradeStatus;
   /** What this member has sent to the log, and has no result for. */
   readonly pendingCommands: number;
   /** Why its state gives no answers now, for example while it fetches another member's. */

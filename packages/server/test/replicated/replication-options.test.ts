@@ -23,6 +23,8 @@ test('a wrong name, a directory in use, a taken port and a missing certificate',
     { ...options!, peers: { m0: 'https://127.0.0.1:1' } },
     /no certificate\. Give it in `tls`\.$/,
   );
+  for (const upgradeTrialMs of [-1, Number.NaN, '7d' as never])
+    await refuses({ ...options!, upgradeTrialMs }, /^`upgradeTrialMs` is .* from 0 to Infinity/);
   const member = await replicate(counter(), options!);
   context.after(() => member.close());
   await refuses(options!, /is in use by process \d+\. Stop that member, or .* its own `dataDirectory`\.$/);

@@ -27,13 +27,36 @@ export interface SavedRecord {
 
 const ANNOUNCEMENT = 'machine-version:';
 const HAS_CODEC = 'command-codec';
+/** Precedes the words for what a member runs, if it announces less. */
+const RUNS = 'runs:';
 
-/** A member publishes its version in the place of client URLs, which earlier releases store and ignore. */
-export function announcementOf(version: number, hasCodec: boolean): string[] {
-  return [`${ANNOUNCEMENT}${version}`, ...(hasCodec ? [HAS_CODEC] : [])];
+export interface Abilities {
+  /** The `machineVersion`, or 0 where `announcedVersion` is undefined. */
+  readonly version: number;
+  readonly hasCodec: boolean;
 }
 
-/** Undefined: the member has never started, or runs a release that knows only JSON. */
+/** A member publishes its version in the place of client URLs, which earlier releases store and ignore. */
+export function announcementOf(runs: Abilities, announces = runs): string[] {
+  const [words, own] = [announces, runs].map(({ version, hasCodec }) => [
+    ...(version > 0 ? [`${ANNOUNCEMENT}${version}`] : []),
+    ...(hasCodec ? [HAS_CODEC] : []),
+  ]) as [string[], string[]];
+  return words.join() === own.join() ? words : [...words, ...own.map((word) => RUNS + word)];
+}
+
+export function announcedBy(member: MemberFacts): Abilities {
+  return { version: announcedVersion(member) ?? 0, hasCodec: member.clientUrls.includes(HAS_CODEC) };
+}
+
+export function runBy(member: MemberFacts): Abilities {
+  const clientUrls = member.clientUrls
+    .filter((word) => word.startsWith(RUNS))
+    .map((word) => word.slice(RUNS.length));
+  return announcedBy(clientUrls.length === 0 ? member : { ...member, clientUrls });
+}
+
+/** Undefined: the member has never started, runs a release that knows only JSON, or keeps the way back to one. */
 export function announcedVersion({ clientUrls }: MemberFacts): number | undefined {
   const announcement = clientUrls.find((url) => url.startsWith(ANNOUNCEMENT));
   return announcement === undefined ? undefined : Number(announcement.slice(ANNOUNCEMENT.length));

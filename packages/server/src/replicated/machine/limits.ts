@@ -11,6 +11,9 @@ export const RETRY_ELECTIONS = 2;
 /** A machine that has finished nothing for so long is reported, and its member gives up the leadership. */
 export const STALLED_TICKS = 4 * TICKS_PER_ELECTION;
 
+/** A member records its count of an upgrade's trial so many times. A restart loses what came after the last record. */
+export const TRIAL_RECORDS = 100;
+
 /** The longest encoded command. All members have to receive it within an election timeout. */
 export const COMMAND_BYTES_MAX = 8 * MIB;
 /** Commands that wait to be sent, and answers that wait for a comparison. */

@@ -12,7 +12,7 @@ import {
   type SynodError,
   TimeoutError,
 } from '@synod/sdk/errors.ts';
-import { announcedVersion } from './cluster-record.ts';
+import { type Abilities, runBy } from './cluster-record.ts';
 import { describeDifference, describeDispute } from './comparison.ts';
 import { encodeBody, type LoggedCommand } from './entries.ts';
 import { COMMAND_BYTES_MAX, ID_LENGTH_MAX, TIMEOUT_ELECTIONS, WAITING_CALLS_MAX } from './limits.ts';
@@ -245,18 +245,32 @@ export class MachineCalls {
 
   private whyUnsent({ versionNeeded, kind }: Submission): SynodError {
     const { members, jsonMembers, withoutCodec, agreedVersion } = this.parts.state.record;
-    const refusal = (needs: string, lacking: readonly MemberFacts[]): SynodError =>
-      new InvalidError(
+    const refusal = (
+      needs: string,
+      among: readonly MemberFacts[],
+      has: (runs: Abilities) => boolean,
+    ): SynodError => {
+      const lacking = among.filter((member) => !has(runBy(member)));
+      if (lacking.length === 0)
+        return new InvalidError(
+          `The command needs ${needs}, which waits for the end of the upgrade's trial`,
+          'Nothing was sent. Call `finishUpgrade()` at any member. After that there is no way back.',
+        );
+      return new InvalidError(
         `The command needs ${needs} at all members, and it is missing at ${lacking.map(({ name }) => name).join(', ')}`,
         'Nothing was sent. Start the new program there, or remove those members.',
       );
-    if (this.isOpen && versionNeeded > agreedVersion) {
-      const older = members.filter((member) => (announcedVersion(member) ?? 1) < versionNeeded);
-      return refusal(`\`machineVersion\` ${versionNeeded}`, older);
-    }
-    if (this.isOpen && jsonMembers.length > 0) return refusal('this release of Synod', jsonMembers);
+    };
+    if (this.isOpen && versionNeeded > agreedVersion)
+      return refusal(
+        `\`machineVersion\` ${versionNeeded}`,
+        members,
+        ({ version }) => version >= versionNeeded,
+      );
+    if (this.isOpen && jsonMembers.length > 0)
+      return refusal('this release of Synod', jsonMembers, ({ version }) => version > 0);
     if (this.isOpen && kind === 'codec' && withoutCodec.length > 0)
-      return refusal('a `commandCodec`', withoutCodec);
+      return refusal('a `commandCodec`', withoutCodec, ({ hasCodec }) => hasCodec);
     // Programs expect this code whenever no majority answers.
     return unknownOutcome(this.doubt ?? 'this member has not caught up with a majority');
   }
