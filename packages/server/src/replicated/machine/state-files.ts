@@ -31,6 +31,10 @@ export class StateFiles {
     return this.disk.size(STATE) === undefined ? undefined : STATE;
   }
 
+  get isJson(): boolean {
+    return this.statePath === JSON_STATE;
+  }
+
   *read(path: string): Generator<Uint8Array> {
     const size = this.disk.size(path) ?? 0;
     for (let at = 0; at < size; at += PIECE_BYTES)

@@ -160,9 +160,13 @@ export class UserMachine implements AsyncStateMachine {
 
   applyAll(entries: readonly Entry[], done: () => void): void {
     this.inBackground(async () => {
+      const wasPastJson = this.record.isPastJson;
       await this.applier.apply(entries);
       for (const { payload } of entries) this.unsavedLogBytes += payload.length + ENTRY_OVERHEAD_BYTES;
       this.appliedIndex = entries.at(-1)?.index ?? this.appliedIndex;
+      // A release that knows only JSON refuses the new state file with a clear message. It would crash on the new entries.
+      if (this.record.isPastJson && !wasPastJson && this.files.isJson)
+        await this.beginSave().then(() => this.writing);
       const { difference } = this.applier;
       if (difference !== undefined && this.whyUnusable === undefined) {
         this.whyUnusable = `it differs from the other members in ${describeDifference(difference)}`;
