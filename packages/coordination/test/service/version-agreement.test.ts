@@ -46,3 +46,39 @@ test('S9 a group whose hosts are upgraded waits for the version of group 0', () 
   agreement.tick();
   assert.deepEqual(raised, [9]);
 });
+
+/** A leader of release 12, with one peer that gives this answer. */
+function leaderInTrial(clusterVersion: number, trialLeftMs: number, answer: number[] | undefined) {
+  const [self, peer] = [memberId('a'), memberId('b')];
+  const membership = { voters: [self, peer], outgoingVoters: [], learners: [] };
+  const raised: number[] = [];
+  const call = (...given: ((outcome: CallOutcome) => void)[]) =>
+    answer && given[3]!({ kind: 'answered', payload: Uint8Array.from(answer) });
+  const agreement = new VersionAgreement({
+    self,
+    machine: { clusterVersion, modules: { version: 12 } },
+    replica: { status: () => ({ role: 'leader', membership }) },
+    calls: { serve: () => {}, call },
+    reaches: () => true,
+    trialLeftMs: () => trialLeftMs,
+    roundTicks: 1,
+    admitted: () => {},
+    submit: ({ version }: { version: number }) => raised.push(version),
+  } as unknown as VersionAgreementParts);
+  agreement.tick();
+  const byItself = raised[0];
+  agreement.finishTrial();
+  return { byItself, atFinish: raised[0] };
+}
+
+test('S9 version 12 waits for the trial of every member, or for the operator', () => {
+  assert.deepEqual(leaderInTrial(11, 0, [12]), { byItself: 12, atFinish: 12 });
+  assert.deepEqual(leaderInTrial(11, 1, [12]), { byItself: undefined, atFinish: 12 });
+  assert.deepEqual(leaderInTrial(11, 0, [12, 11]), { byItself: undefined, atFinish: 12 });
+  assert.equal(leaderInTrial(8, 1, [12, 11]).byItself, 11);
+});
+
+test('S9 the operator cannot raise the version past a member that is older or silent', () => {
+  assert.equal(leaderInTrial(11, 0, [11]).atFinish, undefined);
+  assert.equal(leaderInTrial(11, 0, undefined).atFinish, undefined);
+});

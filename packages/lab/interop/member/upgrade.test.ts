@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SHIPPED_MODULES } from '@synod/coordination';
 import { JOBS_VERSION } from '@synod/coordination/queues/limits.ts';
+import { FIRST_TRIAL_VERSION } from '@synod/coordination/versions/versions-module.ts';
 import { until } from '@synod/network/test/until.ts';
 import { connect } from '@synod/sdk';
 import { Cluster } from '../../harness/cluster.ts';
@@ -21,6 +22,10 @@ const MIXED_MS = 1_500;
 const RELEASES = Object.entries(EARLIER_RELEASES).filter(
   (_, at, all) => !isOnce || at === 0 || at === all.length - 1,
 );
+
+function upgradedMember({ options }: MemberProcess, trial: string): MemberProcess {
+  return new MemberProcess({ ...options, target, extraFlags: [`--upgrade-trial=${trial}`] });
+}
 
 for (const [version, commit] of RELEASES)
   test(`upgrades a cluster of version ${version} one member at a time, under load`, {
@@ -47,13 +52,20 @@ for (const [version, commit] of RELEASES)
     await sendJobs();
     for (const [place, old] of [...cluster.members.entries()]) {
       await old.stop();
-      const upgraded = new MemberProcess({ ...old.options, target });
+      const upgraded = upgradedMember(old, place === 0 ? 'never' : '0');
       cluster.members[place] = upgraded;
       await upgraded.start();
       await writer.nextAcknowledged();
       await sleep(MIXED_MS);
       await sendJobs();
     }
+    // The longest trial counts. The first member then ends its own.
+    await cluster.untilVersion(FIRST_TRIAL_VERSION - 1);
+    await sleep(MIXED_MS);
+    await cluster.untilVersion(FIRST_TRIAL_VERSION - 1);
+    await cluster.members[0]!.stop();
+    cluster.members[0] = upgradedMember(cluster.members[0]!, '1s');
+    await cluster.members[0].start();
     await cluster.untilVersion(SHIPPED_MODULES.version);
     await writer.stop();
     await cluster.leader();
@@ -80,7 +92,7 @@ test('a worker of this release serves a cluster of version 4, and its messages o
   await until(async () => (await synod.queue('mail-dead').counts()).ready === 1);
 
   await old.stop();
-  cluster.members[0] = new MemberProcess({ ...old.options, target });
+  cluster.members[0] = upgradedMember(old, '0');
   await cluster.members[0].start();
   await cluster.untilVersion(SHIPPED_MODULES.version);
   const { state, data, attempts } = (await queue.job(id))!;

@@ -95,7 +95,11 @@ export class Member {
         clientPort: 0,
         peerPort: 0,
         initialMembers: [],
-        extraFlags: [...this.flags(), ...setting.memberFlags],
+        extraFlags: [
+          ...this.flags(),
+          ...setting.memberFlags,
+          ...(release === THIS_RELEASE ? ['--upgrade-trial=0'] : []),
+        ],
       },
       setting.watchdog,
     );

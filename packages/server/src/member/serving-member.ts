@@ -77,11 +77,11 @@ import { MemoryWatch } from './memory-watch.ts';
 import type { ObserverLife } from './observer-life.ts';
 import { openAudit } from './open-audit.ts';
 import type { PeerBook } from './peer-book.ts';
+import { ReleaseTrial } from './release-trial.ts';
 import type { MemberTuning } from './running-member.ts';
 import { StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
 import { cannotListen } from './take-places.ts';
-import { UpgradeTrial } from './upgrade-trial.ts';
 import type { WorkerPool } from './workers/worker-pool.ts';
 
 export interface ServingMemberParts {
@@ -121,7 +121,7 @@ export class ServingMember {
   private readonly parts: ServingMemberParts;
   private readonly id: MemberId;
   private readonly time: MemberClock;
-  private readonly trial: UpgradeTrial;
+  private readonly trial: ReleaseTrial;
   private readonly memory: MemoryWatch | undefined;
   private readonly ownGroups: HostedGroups;
   private readonly workers: WorkerPool | undefined;
@@ -144,7 +144,7 @@ export class ServingMember {
     this.memory = this.watchMemory();
     const isMemoryFull = (): boolean => this.memory?.isFull === true;
     this.time = this.makeClock();
-    this.trial = new UpgradeTrial(config, parts.machine, this.id);
+    this.trial = new ReleaseTrial(config, parts.machine, this.id);
     const settings = {
       ...sharedSettings(parts, this.disk, () => transport.traffic()),
       isMemoryFull,

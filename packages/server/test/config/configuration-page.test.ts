@@ -102,6 +102,7 @@ test('lists the flags that etcd’s table lacks', () => {
       'dns-service-ttls',
       'give-up-groups',
       'update-peer-urls',
+      'upgrade-trial',
       'auto-repair',
       'audit-log',
       'leader-rank',

@@ -20,7 +20,8 @@ export interface UnitState {
 }
 
 const run = promisify(execFile);
-const START_LINE = /^ExecStart=(.+?)( (?:start|init|join|assemble|agent)(?: .*)?)\r?$/m;
+/** The program, and the rest from the subcommand on. A backslash continues the line. */
+const START_LINE = /^ExecStart=(.+?) (?:\s|\\)*((?:start|init|join|agent)(?: (?:\\\r?\n|.)*)?)$/m;
 const NOTE = '# `synod upgrade rollback` goes to: ';
 const LOG_LINES = 12;
 const BY_HAND = 'Follow "By hand" in docs/operate/upgrade.md';
@@ -56,10 +57,10 @@ export class SystemdUnit {
     const [, program = '', rest = ''] = START_LINE.exec(this.text) ?? [];
     this.program = commandWords(program);
     this.former = note === undefined ? undefined : commandWords(note.slice(NOTE.length));
-    this.dataDirectory = commandWords(rest)
-      .find((word) => word.startsWith('--data-dir='))
-      ?.slice('--data-dir='.length);
-    if (this.program.length !== 1 && !basename(this.program[0] ?? '').startsWith('node'))
+    const words = commandWords(rest).flatMap((word) => word.split(/(?<=^--data-dir)=/));
+    this.dataDirectory = words.find((_, at) => words[at - 1] === '--data-dir');
+    const runner = this.program.length === 1 ? /^synod(\.js)?$/ : /^node/;
+    if (!runner.test(basename(this.program[0] ?? '')))
       throw new CommandFailure(
         EXIT_FAILED,
         `the ExecStart of ${path} runs neither Node nor synod. ${BY_HAND}`,

@@ -24,7 +24,7 @@ type TrialMachine = Pick<CoordinationMachine, 'clusterVersion' | 'modules' | 'la
 const FILE = 'trial.json';
 const SAVE_MS = 10 * 60_000;
 
-export class UpgradeTrial {
+export class ReleaseTrial {
   /** Resolves when no write is under way. */
   saved = Promise.resolve();
   private readonly path: string;
