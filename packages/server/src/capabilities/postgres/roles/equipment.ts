@@ -68,12 +68,19 @@ export async function equip(
     );
   }
   const hasFiles = existsSync(join(directory.data, 'global/pg_control'));
+  const run = (...words: string[]) =>
+    directory.run('postgres', [...words, '-D', directory.inside], {}, STALL_MS);
+  const refuse = ({ message }: Error): never => {
+    throw new Error(
+      `PostgreSQL does not accept --postgres-settings: ${message}. Correct them, or repair ${programs.directory}`,
+    );
+  };
   for (const trial of ['-Cport', ...(isThorough && hasFiles ? ['-Cshared_memory_size', '--check'] : [])])
-    await directory
-      .run('postgres', [trial, '-D', directory.inside], {}, STALL_MS)
-      .catch(({ message }: Error) => {
-        throw new Error(
-          `PostgreSQL does not accept --postgres-settings: ${message}. Correct them, or repair ${programs.directory}`,
-        );
-      });
+    await run(trial).catch(refuse);
+  // PostgreSQL would start without these libraries, and refuse every login. Loaded as shared ones, they may fail for other reasons.
+  const libraries = settings.parameters['session_preload_libraries'];
+  if (libraries && hasFiles)
+    await run('-Cshared_memory_size', `--shared_preload_libraries=${libraries}`).catch(
+      (error: Error) => /could not (access file|load library)/.test(error.message) && refuse(error),
+    );
 }
