@@ -56,7 +56,7 @@ export class ReleaseSwitch {
       // A member that was down before may only lack a majority now.
       const isNoWorse = !isReady && !(await unit.state()).isDown;
       const stays = back === undefined || isSameProgram(back, target) || isForced || isNoWorse;
-      const outcome = stays ? 'It stays on that release.' : await this.switchBack(back, former, before);
+      const outcome = stays ? 'It stays on that release.' : await this.switchBack(back, before);
       throw new CommandFailure(
         EXIT_FAILED,
         `${this.title} does not work with release ${release}. ${outcome}\nThe cause: ${trouble}`,
@@ -67,17 +67,13 @@ export class ReleaseSwitch {
   }
 
   /** Resolves to a sentence on the result. */
-  private async switchBack(
-    back: Program,
-    former: Program | undefined,
-    before: HealthVerdict | undefined,
-  ): Promise<string> {
+  private async switchBack(back: Program, before: HealthVerdict | undefined): Promise<string> {
     try {
       const release = await releaseOf(back);
       this.refuseIfClosed(release, await this.look());
       // Another member may have failed meanwhile.
       if ((await this.parts.unit.state()).isReady) await this.takeTurn();
-      const trouble = await this.restart(back, former, release, before);
+      const trouble = await this.restart(back, this.parts.unit.former, release, before);
       return `It is back on release ${release}${trouble === undefined ? '.' : `, but there ${trouble}`}`;
     } catch (error) {
       if (!(error instanceof CommandFailure || error instanceof CallFailure)) throw error;
@@ -113,15 +109,15 @@ export class ReleaseSwitch {
     before: HealthVerdict | undefined,
   ): Promise<string | undefined> {
     const { unit, patienceMs } = this.parts;
-    const last = await unit.state();
     this.tell(`Restarting ${unit.name} with release ${release}.`);
-    await unit.restartWith(program, former);
-    const starts = new Set([last.invocation]);
+    const last = await unit.restartWith(program, former);
+    const starts = new Set<string>();
     const progress = new Progress();
     for (let troubledMs = performance.now(); ; await delay(POLL_MS)) {
       const state = await unit.state();
-      const isNew = state.invocation !== last.invocation && state.invocation !== '';
+      const isNew = state.invocation !== last && state.invocation !== '';
       if (isNew) starts.add(state.invocation);
+      // A unit with a short RestartSec is never seen down. One further start may be systemd's own, just before ours.
       if (isNew && (state.isDown || starts.size > 2)) return await this.withLog('it has exited.', state);
       const isUp = isNew && state.isReady;
       const verdict = isUp ? await this.look() : undefined;

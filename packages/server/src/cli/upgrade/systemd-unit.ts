@@ -78,8 +78,8 @@ export class SystemdUnit {
     };
   }
 
-  /** Does not wait for the start. systemd goes on with it even if this command is killed. */
-  async restartWith(program: Program, former: Program | undefined): Promise<void> {
+  /** Resolves to the last invocation before it. systemd goes on with the restart even if this command is killed. */
+  async restartWith(program: Program, former: Program | undefined): Promise<string> {
     const [, written] = START_LINE.exec(this.text)!;
     const note = former === undefined ? '' : `${NOTE}${commandText(former)}\n`;
     const text = this.text
@@ -93,7 +93,9 @@ export class SystemdUnit {
       throw new CommandFailure(EXIT_FAILED, `${(error as Error).message}. Run this command as root`);
     }
     await systemctl('daemon-reload');
+    const { invocation } = await this.state();
     await systemctl('restart', '--no-block', this.name);
+    return invocation;
   }
 
   /** The last lines of one start. Empty if there is no journal. */

@@ -16,7 +16,8 @@ import { CommandFailure } from '../../terminal/commands/command-failure.ts';
 import { callService, checkFormat, firstWord, report } from '../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 import { printable } from '../../terminal/process/help-layout.ts';
-import { askHealth, SLOW_NETWORK_GRACE_MS, seesLeader } from '../client/ask-health.ts';
+import { SLOW_NETWORK_GRACE_MS, seesLeader } from '../client/ask-health.ts';
+import { needHealth } from './upgraded-member.ts';
 
 const NO_WORDS = { min: 0, max: 0 };
 const POLL_MS = 300;
@@ -74,21 +75,8 @@ export const upgradeFinish = clientCommand({
 });
 
 /** Prefers the answer of a member that knows of trials. */
-export async function askUpgrade(
-  client: EtcdClient,
-  without: readonly string[] = [],
-): Promise<HealthVerdict> {
-  const verdict = await askHealth(
-    client,
-    { without },
-    undefined,
-    (one) => seesLeader(one) && one?.upgrade !== undefined,
-  );
-  if (verdict !== undefined) return verdict;
-  throw new CommandFailure(
-    EXIT_FAILED,
-    'no member that answers runs a release with `synod health`. Follow "By hand" in docs/operate/upgrade.md',
-  );
+function askUpgrade(client: EtcdClient): Promise<HealthVerdict> {
+  return needHealth(client, [], (verdict) => seesLeader(verdict) && verdict?.upgrade !== undefined);
 }
 
 function stateSentences({ upgrade }: HealthVerdict): string[] {

@@ -14,7 +14,9 @@ import {
 import type { HealthFinding, HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { CLUSTER_CALLS } from '../../member/managed/declared-calls.ts';
-import { askUpgrade } from './trial-commands.ts';
+import { CommandFailure } from '../../terminal/commands/command-failure.ts';
+import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
+import { askHealth, seesLeader } from '../client/ask-health.ts';
 
 const TURN_LEASE_SECONDS = 30;
 const WAITS = {
@@ -37,7 +39,7 @@ export class UpgradedMember {
 
   /** Rejects also if the cluster has no member or observer of this name. */
   verdict(without = [this.name]): Promise<HealthVerdict> {
-    return askUpgrade(this.client, without);
+    return needHealth(this.client, without);
   }
 
   /** Resolves to the reason for waiting, or to undefined once it has the turn. */
@@ -102,6 +104,19 @@ export class UpgradedMember {
         standing: standingOf(name) || undefined,
       }));
   }
+}
+
+export async function needHealth(
+  client: EtcdClient,
+  without: readonly string[],
+  isEnough = seesLeader,
+): Promise<HealthVerdict> {
+  const verdict = await askHealth(client, { without }, undefined, isEnough);
+  if (verdict?.members !== undefined || verdict?.isCutOff) return verdict;
+  throw new CommandFailure(
+    EXIT_FAILED,
+    'the members that answer run too early a release. Follow "By hand" in docs/operate/upgrade.md',
+  );
 }
 
 /** Undefined: it does not answer, or is an observer. */
