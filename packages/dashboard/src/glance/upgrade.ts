@@ -40,10 +40,11 @@ export function releaseSentences({ members = [], upgrade }: HealthVerdict): stri
 /** None if no upgrade is under way. */
 export function wayBackSentences(upgrade: UpgradeVerdict | undefined): string[] {
   if (!upgrade?.hasWayBack) return [];
-  const { clusterVersion, nextVersion, waiting } = upgrade;
+  const { clusterVersion, nextVersion, waiting, observers } = upgrade;
   return [
     `The way back to release ${releaseOfVersion(clusterVersion)} is open: the cluster version is still ${clusterVersion}.`,
     `It rises to ${nextVersion} ${whenText(upgrade)}.`,
+    ...(clusterVersion in observers ? ['An observer holds that back only while it runs.'] : []),
     waiting.length === 0 ? 'No feature waits for that.' : `These wait for that: ${listText(waiting)}.`,
   ];
 }
@@ -56,7 +57,9 @@ export function awaitedText({ awaited, nextVersion }: UpgradeVerdict): string {
 
 function whenText(upgrade: UpgradeVerdict): string {
   const { awaited, trialSecondsLeft: seconds } = upgrade;
-  const byItself = seconds === undefined ? '' : `, or by itself in ${durationText(seconds)}`;
-  if (awaited.length === 0) return `with \`synod upgrade finish\`${byItself}`;
-  return `${seconds === 0 ? 'as soon as' : 'after a trial, which begins when'} ${awaitedText(upgrade)}`;
+  const once = awaited.length === 0 ? '' : `once ${awaitedText(upgrade)}, `;
+  if (seconds === 0) return `${once}by itself`;
+  const byItself =
+    seconds === undefined ? '' : `, or by itself ${once ? 'after the trial' : `in ${durationText(seconds)}`}`;
+  return `${once}with \`synod upgrade finish\`${byItself}`;
 }

@@ -67,6 +67,8 @@ test(
     await member.stop();
     await servesWith('--postgres-settings=work_men=1MB', /does not accept.*work_men/);
     await member.stop();
+    await servesWith('--postgres-settings=session_preload_libraries=absent', /does not accept.*"absent"/);
+    await member.stop();
     rmSync(member.pathOf('server'), { recursive: true });
     writeFileSync(member.pathOf('server'), '');
     await servesWith('--postgres-settings=work_mem=1MB', /cannot be used.*remove it/);

@@ -29,6 +29,8 @@ export class RestartTurns {
   private lacks: readonly string[] = [];
   /** See `TurnStanding`. */
   lost: readonly string[] = [];
+  /** It is new, or has run a release before 0.12. So nobody knows what it has served, and a second start accepts what it lacks. */
+  private isUnproven = false;
   private rule: TurnRule | undefined;
   private outageSinceMs: number | undefined;
 
@@ -69,13 +71,14 @@ export class RestartTurns {
 
   /** For a new process. The same start as before is no change, so nothing waits for it. */
   resume(start: string, proof: StartProof | undefined): void {
+    this.isUnproven = proof === undefined;
     this.lacks = proof?.lacks ?? [];
     if (proof?.start !== start) this.changed();
   }
 
   /** Undefined: the member has yet to serve again. */
   proofOf(start: string): StartProof | undefined {
-    return this.lost.length === 0 ? { start, lacks: this.lacks } : undefined;
+    return this.lost.length === 0 || this.isUnproven ? { start, lacks: this.lacks } : undefined;
   }
 
   /** The member starts with other settings or another release. */

@@ -45,8 +45,10 @@ export class ReleaseSwitch {
     const isChange = !isSameProgram(unit.program, target);
     // A member that does not run needs no turn, and its cluster may have no majority.
     const first = isReady && !isForced ? await this.persistently(() => member?.verdict()) : await this.look();
-    const runs = (first && releaseIn(first, this.title)) ?? release;
-    if (isReady && !isChange && runs === release) return `${this.title} runs release ${release} already.`;
+    if (isReady && !isChange && this.whyNotOn(release, first) === undefined) {
+      const trouble = first && lossOf(this.title, undefined, first);
+      return `${this.title} runs release ${release} already.${trouble ? ` But \`synod health\` says: ${trouble}` : ''}`;
+    }
     this.refuseIfClosed(release, first);
     try {
       const before = isReady && !isForced ? await this.takeTurn() : first;
@@ -71,8 +73,7 @@ export class ReleaseSwitch {
     try {
       const release = await releaseOf(back);
       this.refuseIfClosed(release, await this.look());
-      // Another member may have failed meanwhile.
-      if ((await this.parts.unit.state()).isReady) await this.takeTurn();
+      await this.confirmTurn();
       const trouble = await this.restart(back, this.parts.unit.former, release, before);
       return `It is back on release ${release}${trouble === undefined ? '.' : `, but there ${trouble}`}`;
     } catch (error) {
@@ -101,6 +102,16 @@ export class ReleaseSwitch {
     }
   }
 
+  /** Another member may have failed during this one's turn. But a cluster that does not answer may need the switch back. */
+  private async confirmTurn(): Promise<void> {
+    const { unit, member, patienceMs } = this.parts;
+    for (const endMs = performance.now() + patienceMs; performance.now() < endMs; await delay(POLL_MS)) {
+      const reason = (await unit.state()).isReady && (await member?.takeTurn().catch(ignoreFailedCall));
+      if (!reason) return;
+      this.tell(`Waiting to switch back: ${reason}`);
+    }
+  }
+
   /** Resolves to undefined once the unit serves all that it served, or else to the reason. */
   private async restart(
     program: Program,
@@ -121,7 +132,9 @@ export class ReleaseSwitch {
       if (isNew && (state.isDown || starts.size > 2)) return await this.withLog('it has exited.', state);
       const isUp = isNew && state.isReady;
       const verdict = isUp ? await this.look() : undefined;
-      const trouble = isUp ? this.troubleIn(verdict, release, before) : 'it is not ready.';
+      const trouble = isUp
+        ? (this.whyNotOn(release, verdict) ?? (verdict && lossOf(this.title, before, verdict)))
+        : 'it is not ready.';
       if (trouble === undefined && performance.now() - troubledMs >= SETTLE_MS) return undefined;
       if (trouble === undefined) continue;
       troubledMs = performance.now();
@@ -132,17 +145,13 @@ export class ReleaseSwitch {
     }
   }
 
-  private troubleIn(
-    verdict: HealthVerdict | undefined,
-    release: string,
-    before: HealthVerdict | undefined,
-  ): string | undefined {
+  private whyNotOn(release: string, verdict: HealthVerdict | undefined): string | undefined {
     if (this.parts.member === undefined) return undefined;
     if (verdict === undefined) return 'the cluster does not answer.';
     const isMember = verdict.members?.some(({ name }) => name === this.title);
     const runs = isMember ? releaseIn(verdict, this.title) : release;
-    if (runs === release) return lossOf(this.title, before, verdict);
-    return runs === undefined ? 'the other members do not reach it.' : `it reports release ${runs}.`;
+    if (runs === release) return undefined;
+    return runs === undefined ? 'it does not answer the other members.' : `it reports release ${runs}.`;
   }
 
   private async withLog(trouble: string, state: UnitState): Promise<string> {
@@ -153,10 +162,7 @@ export class ReleaseSwitch {
 
   /** Undefined: the cluster does not answer. */
   private async look(): Promise<HealthVerdict | undefined> {
-    return await this.parts.member?.verdict([]).catch((error: unknown) => {
-      if (!(error instanceof CallFailure)) throw error;
-      return undefined;
-    });
+    return await this.parts.member?.verdict([]).catch(ignoreFailedCall);
   }
 
   /** Outlasts restarts of other members, and elections. */
@@ -174,6 +180,11 @@ export class ReleaseSwitch {
     if (text !== this.told) this.parts.tell(text);
     this.told = text;
   }
+}
+
+function ignoreFailedCall(error: unknown): undefined {
+  if (!(error instanceof CallFailure)) throw error;
+  return undefined;
 }
 
 /** A member makes progress while it reaches new stages, or gets closer to the end of the log. */

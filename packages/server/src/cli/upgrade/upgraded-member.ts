@@ -130,11 +130,19 @@ export function lossOf(
   before: HealthVerdict | undefined,
   now: HealthVerdict,
 ): string | undefined {
-  // Releases word a finding differently. Its first word tells whether it is about a capability, the member's groups or its machine.
+  // Releases word findings differently, so this counts them. The first word names a capability, a group or the member itself.
   const subjectOf = ({ problem }: HealthFinding): string => problem.split(' ')[0]!;
-  const troubles = (verdict: HealthVerdict) => [...findingsAbout(name, verdict), ...failuresIn(verdict)];
-  const known = before === undefined ? [] : troubles(before).map(subjectOf);
-  const finding = troubles(now).find((one) => !known.includes(subjectOf(one)));
+  const troubles = (verdict: HealthVerdict) => [
+    ...new Set([...findingsAbout(name, verdict), ...failuresIn(verdict)]),
+  ];
+  const known = before === undefined ? [] : troubles(before);
+  const countIn = (findings: HealthFinding[], like: HealthFinding): number =>
+    findings.filter((one) => subjectOf(one) === subjectOf(like)).length;
+  const finding = troubles(now).find(
+    (one) =>
+      countIn(troubles(now), one) > countIn(known, one) &&
+      !known.some(({ problem }) => problem === one.problem),
+  );
   if (finding !== undefined) return finding.problem;
   const votesIn = (verdict: HealthVerdict | undefined, group: string) =>
     verdict?.groups.some((one) => one.name === group && one.voting.includes(name));
