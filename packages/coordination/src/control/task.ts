@@ -32,8 +32,7 @@ export class Tasks {
     inBackground(loop());
   }
 
-  /** Runs the work once. Never rejects, except for a bug. */
-  async run(task: string, work: () => unknown): Promise<void> {
+  private async run(task: string, work: () => unknown): Promise<void> {
     try {
       await work();
       this.troubles.delete(task);

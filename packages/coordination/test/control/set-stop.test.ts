@@ -17,7 +17,7 @@ async function waits(sizes: readonly (number | undefined)[], others: object | un
   };
   const stop = new SetStop({
     claimStop: (isTurn: () => boolean) => isTurn(),
-    turns: new RestartTurns(),
+    turns: new RestartTurns({ read: () => undefined, write() {} }),
   } as never);
   const found = [];
   for (const size of sizes) {

@@ -40,7 +40,10 @@ export function releaseSentences({ members = [], upgrade }: HealthVerdict): stri
 /** None if no upgrade is under way. */
 export function wayBackSentences(upgrade: UpgradeVerdict | undefined): string[] {
   if (!upgrade?.hasWayBack) return [];
-  const { clusterVersion, nextVersion, waiting, observers } = upgrade;
+  const { clusterVersion, nextVersion, waiting, observers, awaited } = upgrade;
+  // Nearly every such cluster is new, and one of its founders has yet to start.
+  if (clusterVersion === 1)
+    return [`The cluster version is still 1. It waits for ${listText(awaited) || 'the leader'}.`];
   return [
     `The way back to release ${releaseOfVersion(clusterVersion)} is open: the cluster version is still ${clusterVersion}.`,
     `It rises to ${nextVersion} ${whenText(upgrade)}.`,

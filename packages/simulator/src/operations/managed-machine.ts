@@ -26,7 +26,7 @@ import {
 import { askForRole } from '@synod/coordination/control/managed/admission.ts';
 import type { AutopilotSettings } from '@synod/coordination/control/managed/autopilot.ts';
 import type { StartProof } from '@synod/coordination/control/managed/restart-turn.ts';
-import { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
+import { RollingSettings, settingsOfStart } from '@synod/coordination/control/managed/rolling-settings.ts';
 import type { OwnAccount } from '@synod/coordination/control/ports.ts';
 import type { RecoveryCoordinator } from '@synod/coordination/control/recovery/coordinator.ts';
 import { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
@@ -96,7 +96,7 @@ export class ManagedMachine extends PilotingMember {
   /** Durable. */
   private recoveryFacts: RecoveryFacts | undefined;
   /** Durable. */
-  private proof: StartProof | undefined = { start: 'first', lacks: [] };
+  private proof: StartProof | undefined;
   private recovery: MemberRecovery | undefined;
   /** Defined from a stop within the process until the next life has opened. */
   private started: (() => void) | undefined;
@@ -259,6 +259,12 @@ export class ManagedMachine extends PilotingMember {
     const { time } = this.world();
     const settings: RollingSettings = new RollingSettings({
       log: this.log,
+      proofs: {
+        read: () => this.proof,
+        write: (proof) => {
+          this.proof = proof;
+        },
+      },
       recorded: () => this.setup,
       record: (setup) => {
         this.setup = setup;
@@ -267,6 +273,7 @@ export class ManagedMachine extends PilotingMember {
       restart: async (wanted) => {
         this.isRestarting = true;
         this.world().restarting(this);
+        begin(this.cannotStartWith(wanted) ? this.setup.settings : wanted);
         await this.restartInProcess();
         return this.cannotStartWith(wanted) ? 'the setting breaks this machine' : undefined;
       },
@@ -274,7 +281,9 @@ export class ManagedMachine extends PilotingMember {
       describe: () => ({ version: this.setup.version, pin: '', conflicts: [] }),
     });
     this.mutant?.settings?.(settings);
-    settings.turns.resume(this.release.name, this.proof);
+    const begin = (wanted: ClusterSettings): void =>
+      settings.turns.begin(this.release.name + settingsOfStart(wanted), false);
+    begin(this.setup.settings);
     const runtime = this.runtime((delayMs, job) =>
       this.around.queue.after(delayMs, () => this.settings === settings && this.run(job)),
     );
@@ -304,7 +313,6 @@ export class ManagedMachine extends PilotingMember {
     });
     await Promise.race([settings.turns.watch(control!.ports), ended]);
     if (this.life !== life) return;
-    this.proof = settings.turns.proofOf(this.release.name) ?? this.proof;
     if (life!.service.isLearner)
       await Promise.race([askForRole(control!.ports, this.autopilotSettings.voters), ended]);
     else

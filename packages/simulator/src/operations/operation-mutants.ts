@@ -149,7 +149,7 @@ export const OPERATION_MUTANTS: readonly OperationMutant[] = [
     name: 'ready-before-served',
     of: 'MC15',
     what: 'a member with a new release lets the next one go as soon as it answers',
-    settings: ({ turns }) => void Object.assign(turns, { changed() {} }),
+    settings: ({ turns }) => void Object.assign(turns, { begin() {} }),
   },
   {
     name: 'broken-pod-waits',

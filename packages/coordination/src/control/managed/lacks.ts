@@ -12,9 +12,9 @@ export function lacksOf(survey: Survey, id: string): string[] {
     (group) =>
       group.isFounded && !isOutOfUse(survey, group) && isHosted(group) && !group.current.includes(member!),
   );
-  const isOnElsewhere = (name: string): boolean =>
-    survey.listed.some((other) => other !== member && other.report?.capabilities.includes(name));
-  return [...groups.map(lackOf), ...(report.unserved ?? []).filter(isOnElsewhere)];
+  const isOnEverywhere = (name: string): boolean =>
+    survey.listed.every(({ report }) => !report || report.isWitness || report.capabilities.includes(name));
+  return [...groups.map(lackOf), ...(report.unserved ?? []).filter(isOnEverywhere)];
 }
 
 export function isServedElsewhere({ groups, listed }: Survey, lack: string): boolean {

@@ -15,24 +15,43 @@ const OUTAGE_MS = 15_000;
 const OBSERVER_TURN_MS = 5_000;
 const OBSERVER_TURNS_MAX = 30;
 
-/** What a member of a set keeps on disk, because its platform makes changes between two processes. */
+/** The last start after which the member served. It is durable, so that a restart does not let a failed change go on. */
 export interface StartProof {
-  /** Stands for the last release and command line with which the member has served. */
+  /** Stands for its settings. In a set, also for its release and command line. */
   readonly start: string;
-  /** What it did not serve then. */
+  /** What the member did not serve before its next change. That change need not mend it. */
   readonly lacks: readonly string[];
+}
+
+export interface ProofStore {
+  read(): StartProof | undefined;
+  write(proof: StartProof): void;
 }
 
 /** It outlasts the restarts within a process. */
 export class RestartTurns {
-  /** What the member did not serve at its last turn. A change need not mend that. */
-  private lacks: readonly string[] = [];
   /** See `TurnStanding`. */
   lost: readonly string[] = [];
-  /** It is new, or has run a release before 0.12. So nobody knows what it has served, and a second start accepts what it lacks. */
-  private isUnproven = false;
+  private readonly proofs: ProofStore;
+  private start = '';
   private rule: TurnRule | undefined;
   private outageSinceMs: number | undefined;
+
+  constructor(proofs: ProofStore) {
+    this.proofs = proofs;
+  }
+
+  /**
+   * Call it for each start. Without a proof, nobody knows what the member has served: it is new, or has run a release before 0.12.
+   * @param mustServeAll whether such a member must serve everything. A second start accepts what it lacks
+   */
+  begin(start: string, mustServeAll: boolean): void {
+    const proof = this.proofs.read();
+    this.start = start;
+    this.outageSinceMs = undefined;
+    this.lost = (proof === undefined ? mustServeAll : proof.start !== start) ? ['anything'] : [];
+    if (proof === undefined) this.proofs.write({ start, lacks: [] });
+  }
 
   /** For the settings of this version. */
   async isTurnForSettings(control: MemberControl, version: number): Promise<boolean> {
@@ -48,7 +67,7 @@ export class RestartTurns {
   async isTurn({ ports, departures }: MemberControl, members: readonly StandingMember[]): Promise<boolean> {
     const { machine, service } = ports.cluster;
     const self = service.memberId;
-    let lacks = this.lacks;
+    let lacks: string[] = [];
     this.rule ??= new TurnRule(ports.nowMs);
     const wait = await this.rule.ask(self, turnMembers(members), async (without) => {
       const survey = await takeSurvey(ports);
@@ -64,27 +83,9 @@ export class RestartTurns {
     const isOutdated = members.some(({ id, isLearner }) => !isLearner && !machine.directory.member(id));
     const isUpgrading = machine.state(keyspaceModule).recordOf(key(UPGRADE_TURN_KEY)) !== undefined;
     if (wait !== undefined || isOutdated || isUpgrading) return false;
-    if (this.lost.length === 0) this.lacks = lacks;
+    this.prove(lacks);
     this.rule = undefined;
     return true;
-  }
-
-  /** For a new process. The same start as before is no change, so nothing waits for it. */
-  resume(start: string, proof: StartProof | undefined): void {
-    this.isUnproven = proof === undefined;
-    this.lacks = proof?.lacks ?? [];
-    if (proof?.start !== start) this.changed();
-  }
-
-  /** Undefined: the member has yet to serve again. */
-  proofOf(start: string): StartProof | undefined {
-    return this.lost.length === 0 || this.isUnproven ? { start, lacks: this.lacks } : undefined;
-  }
-
-  /** The member starts with other settings or another release. */
-  changed(): void {
-    this.lost = ['anything'];
-    this.outageSinceMs = undefined;
   }
 
   /** Call it often while the member serves. Once nothing is lost, a later failure does not count. */
@@ -100,11 +101,21 @@ export class RestartTurns {
     const isInformed = idsOf(current).includes(self) && spareOf(current, voterSets) >= 0;
     if (this.lost !== lost || !isInformed) return;
     const lacks = lacksOf(survey, self);
-    const missing = lacks.filter((lack) => !this.lacks.includes(lack));
+    const missing = lacks.filter((lack) => !this.proofs.read()?.lacks.includes(lack));
     const isOutage = !missing.some((lack) => isServedElsewhere(survey, lack));
     this.outageSinceMs = isOutage ? (this.outageSinceMs ?? ports.nowMs()) : undefined;
     this.lost = ports.nowMs() - (this.outageSinceMs ?? ports.nowMs()) < OUTAGE_MS ? missing : [];
-    if (this.lost.length === 0) this.lacks = lacks;
+    this.prove(lacks);
+  }
+
+  /** For a member that may be killed and changed without a turn. */
+  async noteLacks(ports: ControlPorts): Promise<void> {
+    const survey = await takeSurvey(ports);
+    if (survey.groups[0]!.isServed) this.prove(lacksOf(survey, ports.cluster.service.memberId));
+  }
+
+  private prove(lacks: readonly string[]): void {
+    if (this.lost.length === 0) this.proofs.write({ start: this.start, lacks });
   }
 }
 

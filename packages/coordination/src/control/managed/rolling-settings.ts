@@ -6,7 +6,7 @@ import { assert, majoritySize } from '@synod/consensus';
 import { type ClusterSettings, type ClusterSetup, setupModule } from '../../setup/setup-module.ts';
 import type { MemberControl } from '../member-control.ts';
 import { type ControlLog, type ControlPorts, ControlRefusal, submit } from '../ports.ts';
-import { RestartTurns } from './restart-turn.ts';
+import { type ProofStore, RestartTurns } from './restart-turn.ts';
 import { MANAGED, type ManagedStanding, standingsOf } from './standings.ts';
 
 /** These are no flags of `synod start`, and a change needs no restart. */
@@ -22,6 +22,7 @@ export type LiveSetting = (typeof LIVE_SETTING_NAMES)[number];
 
 export interface SettingsPorts {
   readonly log: ControlLog;
+  readonly proofs: ProofStore;
   /** The durable setup. Its settings are those that the member last started with. */
   recorded(): ClusterSetup;
   record(setup: ClusterSetup): void;
@@ -39,7 +40,7 @@ export class RollingSettings {
   seen: ClusterSetup | undefined;
   /** The process waits for a turn to end. It takes new settings at its next start. */
   isStopping = false;
-  readonly turns = new RestartTurns();
+  readonly turns: RestartTurns;
   private readonly ports: SettingsPorts;
   private wantsTurn = false;
   private claimsStop = false;
@@ -57,6 +58,7 @@ export class RollingSettings {
 
   constructor(ports: SettingsPorts) {
     this.ports = ports;
+    this.turns = new RestartTurns(ports.proofs);
   }
 
   /** For each start. */
@@ -122,7 +124,6 @@ export class RollingSettings {
     const { log, restart, record, recorded } = this.ports;
     assert(this.wantsTurn, 'MC5: a member that restarts says so');
     log.info('restarting with the new settings of the cluster');
-    this.turns.changed();
     const failure = await restart(setup.settings);
     if (failure === undefined) {
       this.unusable = undefined;
@@ -181,6 +182,15 @@ export class RollingSettings {
 /** Whether a member must start again to get from the one to the other. */
 export function needsRestart(one: ClusterSettings, other: ClusterSettings): boolean {
   return Object.keys({ ...one, ...other }).some((name) => !isLive(name) && one[name] !== other[name]);
+}
+
+/** Equal for two settings that need no restart between them. */
+export function settingsOfStart(settings: ClusterSettings): string {
+  return JSON.stringify(
+    Object.entries(settings)
+      .filter(([name]) => !isLive(name))
+      .sort(),
+  );
 }
 
 /** Every member that runs must agree that it could start with new settings. Rejects with ControlRefusal if one does not. */

@@ -7,7 +7,13 @@ import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { durationText } from '@synod/dashboard/text/quantities.ts';
 import { CommandFailure } from '../../terminal/commands/command-failure.ts';
 import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
-import { isSameProgram, type Program, releaseOf, type SystemdUnit, type UnitState } from './systemd-unit.ts';
+import {
+  isSameProgram,
+  type Program,
+  releaseOfProgram,
+  type SystemdUnit,
+  type UnitState,
+} from './systemd-unit.ts';
 import { lossOf, releaseIn, type UpgradedMember } from './upgraded-member.ts';
 
 export interface SwitchParts {
@@ -21,6 +27,7 @@ export interface SwitchParts {
 }
 
 const POLL_MS = 500;
+const FIGURE = /\d[\d,]*(?:\.\d+)?/g;
 /** A release must serve for this long. Otherwise one that exits at its first request would pass. */
 const SETTLE_MS = 3_000;
 
@@ -40,7 +47,7 @@ export class ReleaseSwitch {
    */
   async to(target: Program, former: Program | undefined): Promise<string> {
     const { unit, member, isForced } = this.parts;
-    const release = await releaseOf(target);
+    const release = await releaseOfProgram(target);
     const { isReady } = await unit.state();
     const isChange = !isSameProgram(unit.program, target);
     // A member that does not run needs no turn, and its cluster may have no majority.
@@ -71,7 +78,7 @@ export class ReleaseSwitch {
   /** Resolves to a sentence on the result. */
   private async switchBack(back: Program, before: HealthVerdict | undefined): Promise<string> {
     try {
-      const release = await releaseOf(back);
+      const release = await releaseOfProgram(back);
       this.refuseIfClosed(release, await this.look());
       await this.confirmTurn();
       const trouble = await this.restart(back, this.parts.unit.former, release, before);
@@ -139,8 +146,7 @@ export class ReleaseSwitch {
       if (trouble === undefined) continue;
       troubledMs = performance.now();
       this.tell(`Waiting: ${trouble}`);
-      const lag = verdict?.groups.reduce((sum, group) => sum + (group.lag[this.title] ?? 0), 0);
-      if (progress.idleMs(trouble, lag) > patienceMs)
+      if (progress.idleMs(trouble) > patienceMs)
         return await this.withLog(`for ${durationText(patienceMs / 1_000)} (--patience), ${trouble}`, state);
     }
   }
@@ -167,12 +173,18 @@ export class ReleaseSwitch {
 
   /** Outlasts restarts of other members, and elections. */
   private async persistently<Result>(ask: () => Promise<Result> | Result): Promise<Result> {
-    for (; ; await delay(POLL_MS))
+    for (const endMs = performance.now() + this.parts.patienceMs; ; await delay(POLL_MS))
       try {
         return await ask();
       } catch (error) {
         if (!mayPass(error)) throw error;
-        this.tell(`Waiting: the cluster does not answer (${error.message}). --force does without it.`);
+        const trouble = `the cluster does not answer (${error.message})`;
+        if (performance.now() > endMs)
+          throw new CommandFailure(
+            EXIT_FAILED,
+            `nothing was changed, because ${trouble}. Check the endpoints and \`synod health\`. If this release is the cure, add --force, on one machine at a time`,
+          );
+        this.tell(`Waiting: ${trouble}.`);
       }
   }
 
@@ -187,17 +199,18 @@ function ignoreFailedCall(error: unknown): undefined {
   return undefined;
 }
 
-/** A member makes progress while it reaches new stages, or gets closer to the end of the log. */
+/** A member makes progress while it reaches new stages, or the figure of its stage falls: the entries or the bytes that are left. */
 class Progress {
-  private readonly stages = new Set<string>();
-  private lag = 0;
+  private readonly lowest = new Map<string, number>();
   private sinceMs = performance.now();
 
-  idleMs(trouble: string, lag = this.lag): number {
-    const stage = trouble.replace(/\d/g, '');
-    if (!this.stages.has(stage) || lag < this.lag) this.sinceMs = performance.now();
-    this.lag = this.stages.has(stage) ? Math.min(lag, this.lag) : lag;
-    this.stages.add(stage);
+  idleMs(trouble: string): number {
+    const stage = trouble.replace(FIGURE, '');
+    const figure = Number(trouble.match(FIGURE)?.at(-1)?.replaceAll(',', '') ?? 0);
+    if (figure < (this.lowest.get(stage) ?? Number.POSITIVE_INFINITY)) {
+      this.lowest.set(stage, figure);
+      this.sinceMs = performance.now();
+    }
     return performance.now() - this.sinceMs;
   }
 }

@@ -16,13 +16,13 @@ import { SLOW_NETWORK_GRACE_MS } from '../client/ask-health.ts';
 import { clientOptions } from '../client/client-options.ts';
 import { ownProgram } from '../managed/unit-words.ts';
 import { ReleaseSwitch } from './release-switch.ts';
-import { isSameProgram, type Program, releaseOf, SystemdUnit } from './systemd-unit.ts';
+import { isSameProgram, type Program, releaseOfProgram, SystemdUnit, withoutLinks } from './systemd-unit.ts';
 import { UpgradedMember } from './upgraded-member.ts';
 
 const MEMBER_UNIT = 'synod.service';
 const AGENT_UNIT = 'synod-agent.service';
 const FLAGS = {
-  name: textFlag('the member of this machine, in a cluster of `synod start`'),
+  name: textFlag('the member of this machine, if neither its unit nor its directory tells'),
   patience: durationFlag('switch back when the member has made no progress for this long', {
     default: 300_000,
   }),
@@ -45,7 +45,7 @@ export const upgradeApply = clientCommand({
     switchUnits(context, async (unit) => {
       const [node, file] = ownProgram();
       const target = [node, ...unit.program.slice(1, -1), file];
-      return [target, isSameProgram(unit.program, target) ? unit.former : unit.program];
+      return [target, isSameProgram(unit.program, target) ? unit.former : withoutLinks(unit.program)];
     }),
 });
 
@@ -68,7 +68,7 @@ async function rollbackTarget(unit: SystemdUnit, to: string): Promise<Program> {
     return [...(unit.program.length > 1 ? unit.program.slice(0, -1) : [process.execPath]), realpathSync(to)];
   if (unit.former !== undefined) return unit.former;
   // The upgrade has not reached this machine.
-  if ((await releaseOf(unit.program)) !== releaseVersion()) return unit.program;
+  if ((await releaseOfProgram(unit.program)) !== releaseVersion()) return unit.program;
   throw new CommandFailure(
     EXIT_FAILED,
     `${unit.name} has no note of an earlier release. Install that release, and name its \`synod\` with --to`,
@@ -82,7 +82,9 @@ async function switchUnits(
   const { flags, terminal } = context;
   firstWord(context, 'no argument', { min: 0, max: 0 });
   checkFormat(context);
-  const units = [MEMBER_UNIT, AGENT_UNIT].flatMap((name) => SystemdUnit.open(flags['unit-dir'], name) ?? []);
+  const units = reading(() =>
+    [MEMBER_UNIT, AGENT_UNIT].flatMap((name) => SystemdUnit.open(flags['unit-dir'], name) ?? []),
+  );
   if (units.length === 0)
     throw new CommandFailure(
       EXIT_FAILED,
@@ -105,10 +107,15 @@ async function switchUnits(
 }
 
 /** A managed member's directory has its name and root's credentials. */
-async function memberOf(context: Context, { dataDirectory }: SystemdUnit): Promise<UpgradedMember> {
+async function memberOf(
+  context: Context,
+  { dataDirectory, memberName }: SystemdUnit,
+): Promise<UpgradedMember> {
   const { flags, client, terminal, dns } = context;
-  const home = dataDirectory === undefined ? undefined : openHome(dataDirectory);
-  const name = home?.record.name ?? flags.name;
+  const home = dataDirectory === undefined ? undefined : reading(() => MemberHome.open(dataDirectory));
+  const name = home?.record.name ?? memberName ?? flags.name;
+  if (flags.name !== '' && flags.name !== name)
+    throw badArguments(`this machine has the member ${name}. Leave --name out`);
   if (name === '') throw badArguments('give the name of this machine’s member with --name');
   if (home === undefined || !existsSync(home.files.admin)) return new UpgradedMember(client, name);
   const { given } = readEnvironment(
@@ -120,10 +127,12 @@ async function memberOf(context: Context, { dataDirectory }: SystemdUnit): Promi
   return new UpgradedMember(new EtcdClient({ ...options, graceMs: SLOW_NETWORK_GRACE_MS }), name);
 }
 
-function openHome(directory: string): MemberHome | undefined {
+function reading<Result>(read: () => Result): Result {
   try {
-    return MemberHome.open(directory);
+    return read();
   } catch (error) {
-    throw error instanceof ConfigFailure ? new CommandFailure(EXIT_FAILED, error.message) : error;
+    const { message, syscall } = error as NodeJS.ErrnoException;
+    if (syscall !== undefined) throw new CommandFailure(EXIT_FAILED, `${message}. Run this command as root`);
+    throw error instanceof ConfigFailure ? new CommandFailure(EXIT_FAILED, message) : error;
   }
 }

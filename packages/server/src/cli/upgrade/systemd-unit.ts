@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process';
 import { chmodSync, existsSync, globSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { promisify } from 'node:util';
+import { parseEnv, promisify } from 'node:util';
 import { writeWhole } from '@synod/network/files/durable-files.ts';
 import { CommandFailure } from '../../terminal/commands/command-failure.ts';
 import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
@@ -33,6 +33,8 @@ export class SystemdUnit {
   readonly former: Program | undefined;
   /** Undefined: the command line has none. */
   readonly dataDirectory: string | undefined;
+  /** Of the member, if its command line or its files of variables have one. */
+  readonly memberName: string | undefined;
   private readonly path: string;
   /** The file as it was found, without the note. */
   private readonly text: string;
@@ -57,8 +59,10 @@ export class SystemdUnit {
     const [, program = '', rest = ''] = START_LINE.exec(this.text) ?? [];
     this.program = commandWords(program);
     this.former = note === undefined ? undefined : commandWords(note.slice(NOTE.length));
-    const words = commandWords(rest).flatMap((word) => word.split(/(?<=^--data-dir)=/));
-    this.dataDirectory = words.find((_, at) => words[at - 1] === '--data-dir');
+    const words = commandWords(rest).flatMap((word) => word.split(/(?<=^--[\w-]+)=/));
+    const flag = (wanted: string) => words.find((_, at) => words[at - 1] === `--${wanted}`);
+    this.dataDirectory = flag('data-dir');
+    this.memberName = flag('name') ?? variablesOf(this.text)['ETCD_NAME'];
     const runner = this.program.length === 1 ? /^synod(\.js)?$/ : /^node/;
     if (!runner.test(basename(this.program[0] ?? '')))
       throw new CommandFailure(
@@ -110,13 +114,18 @@ export class SystemdUnit {
   }
 }
 
+/** A link such as /opt/synod may lead to another release later. */
+export function withoutLinks(program: Program): Program {
+  const file = program.at(-1)!;
+  return program.with(-1, existsSync(file) ? realpathSync(file) : file);
+}
+
 export function isSameProgram(one: Program, other: Program): boolean {
-  const [first, second] = [one, other].map((program) => program.at(-1)!);
-  return existsSync(first!) && existsSync(second!) && realpathSync(first!) === realpathSync(second!);
+  return withoutLinks(one).at(-1) === withoutLinks(other).at(-1);
 }
 
 /** Such as 0.11.0. */
-export async function releaseOf([command, ...words]: Program): Promise<string> {
+export async function releaseOfProgram([command, ...words]: Program): Promise<string> {
   try {
     return JSON.parse((await run(command!, [...words, 'version', '--json'])).stdout).synod;
   } catch (error) {
@@ -125,6 +134,12 @@ export async function releaseOf([command, ...words]: Program): Promise<string> {
       `${words.at(-1) ?? command} does not run. Install that release again, or name its \`synod\` with --to. The cause: ${(error as Error).message.trim()}`,
     );
   }
+}
+
+/** From the files that a unit names. */
+function variablesOf(unit: string): Record<string, string | undefined> {
+  const paths = [...unit.matchAll(/^EnvironmentFile=-?(.+)/gm)].map(([, path]) => path!);
+  return Object.assign({}, ...paths.filter(existsSync).map((path) => parseEnv(readFileSync(path, 'utf8'))));
 }
 
 async function systemctl(...words: string[]): Promise<string> {

@@ -111,7 +111,7 @@ export interface RunningCapability extends Protocol {
    */
   health?(without: readonly string[]): Promise<HealthFinding[]>;
   /** False while this member does not do its part, although its groups may work. A rolling restart waits for it. Default: true. */
-  isServed?(): boolean;
+  isServed?(): boolean | Promise<boolean>;
   /** Work that makes the next backups smaller. It may take long, and never rejects. */
   beforeBackup?(): Promise<void>;
   /** For data outside group 0. A backup is refused while the cluster has a group that no capability gives. */

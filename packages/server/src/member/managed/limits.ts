@@ -32,6 +32,8 @@ export const SET_LOOK_MS = 1_500;
 export const SET_SECRETS_MS = 10_000;
 /** How often a pod checks whether an update of its StatefulSet is stuck. */
 export const SET_UPDATE_MS = 3_000;
+/** How often a member of a set notes what it does not serve. */
+export const SET_LACKS_MS = 60_000;
 export const SET_SIZE_MAX = 64;
 
 /** Every further voter slows each write. */

@@ -3,9 +3,11 @@
  * `admin.env`, asks for its vote, and restarts within its process when the settings change.
  */
 
+import { hash } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
-import { RollingSettings } from '@synod/coordination/control/managed/rolling-settings.ts';
+import type { StartProof } from '@synod/coordination/control/managed/restart-turn.ts';
+import { RollingSettings, settingsOfStart } from '@synod/coordination/control/managed/rolling-settings.ts';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
 import { Tasks } from '@synod/coordination/control/task.ts';
 import { listText } from '@synod/coordination/order/list-text.ts';
@@ -17,6 +19,7 @@ import {
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { ConfigFailure } from '../../base/flags/config-problem.ts';
 import type { Log } from '../../base/log/log.ts';
+import { releaseVersion } from '../../base/release/release-version.ts';
 import { NODE_RUNTIME } from '../../base/runtime/runtime.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { degraded, type HealthFinding, warning } from '../../host/health.ts';
@@ -78,6 +81,7 @@ export class ManagedMember {
     this.tasks = new Tasks(NODE_RUNTIME, log);
     this.settings = new RollingSettings({
       log,
+      proofs: { read: () => home.record.proof, write: (proof) => this.keepProof(proof) },
       recorded: () => home.record.setup,
       record: (setup) => this.adopt(setup),
       tryOut: (settings) => this.tryOut(settings),
@@ -102,6 +106,7 @@ export class ManagedMember {
     try {
       home.update({});
       this.certificates.renewIfDue();
+      this.noteStart(home.record.setup.settings);
     } catch (error) {
       throw new StartFailure(`its certificates could not be made: ${(error as Error).message}`);
     } finally {
@@ -166,6 +171,23 @@ export class ManagedMember {
         reason.includes('synod member add') ? `${reason} In a managed cluster, instead ${rejoin}` : reason,
       ),
     );
+  }
+
+  /** The chart gives the hash of its template, which also covers the image and the resources. */
+  private noteStart(settings: ClusterSettings): void {
+    const { isOfSet = false, sources } = this.parts.given;
+    const line = isOfSet ? [releaseVersion(), sources.environment['POD_TEMPLATE'] ?? sources.arguments] : [];
+    this.settings.turns.begin(hash('sha256', JSON.stringify(line) + settingsOfStart(settings)), isOfSet);
+  }
+
+  /** A full disk must not keep the member from stopping. */
+  private keepProof(proof: StartProof): void {
+    const { home, log } = this.parts;
+    try {
+      if (!isDeepStrictEqual(proof, home.record.proof)) home.update({ proof });
+    } catch (error) {
+      log.warn(`could not note what it serves: ${(error as Error).message}`);
+    }
   }
 
   /** For each start, also that after a repair. */
@@ -250,11 +272,13 @@ export class ManagedMember {
     await this.member.stop();
     try {
       await equipMachine(this.capabilities, managedConfig(home, settings, given));
+      this.noteStart(settings);
       await this.startWith(settings);
       return undefined;
     } catch (error) {
       if (!(error instanceof StartFailure || error instanceof ConfigFailure)) throw error;
       log.error(`keeps its former settings, because it cannot start with the new ones: ${error.message}`);
+      this.noteStart(home.record.setup.settings);
       await this.startWith(home.record.setup.settings);
       return error.message;
     }

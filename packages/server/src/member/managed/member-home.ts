@@ -35,7 +35,6 @@ export interface HomeRecord extends MemberPlace {
   readonly restoredFrom?: string | undefined;
   /** Only in a set. `left`: it ran until the cluster had taken over all its data. */
   readonly removal?: 'left' | 'removed';
-  /** Only in a set. */
   readonly proof?: StartProof;
   /** Secret. Keys for rotations that may yet begin. */
   readonly offeredKeys?: readonly string[] | undefined;

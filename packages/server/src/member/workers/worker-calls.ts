@@ -144,6 +144,7 @@ export interface WorkerCalls extends Omit<CopyKeeper, 'copies' | 'refresh' | 'ke
   route(path: string): TextAnswer;
   ownFindings(triesWrites: boolean): readonly HealthFinding[];
   health(capability: string, without: readonly string[]): readonly HealthFinding[];
+  isServed(capability: string): boolean;
   metrics(labels: Labels): readonly WrittenFamily[];
   metricFamily(name: string): readonly CollectedFamily[];
   loads(): LoadTables[];

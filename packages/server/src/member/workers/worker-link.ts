@@ -122,6 +122,7 @@ export class WorkerLink implements CopyKeeper {
         this.process.trouble === undefined && !this.process.isSilent
           ? [...(await this.remote.health(name, without))]
           : [],
+      isServed: async () => (await inTime(this.remote.isServed(name))) === true,
       beforeBackup: () => this.remote.beforeBackup(name).catch(() => {}),
       backup: (underWay) => new RemoteShare(this.remote, ++this.lastId, name, underWay),
     };

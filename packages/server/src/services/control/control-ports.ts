@@ -53,12 +53,17 @@ export function controlPorts({
         leftMs: Number.isFinite(trialLeftMs()) ? trialLeftMs() : undefined,
       },
       capabilities: config.isWitness ? [] : [...capabilities().keys()],
-      unserved: [...capabilities()].flatMap(([name, running]) =>
-        running.isServed?.() === false ? name : [],
-      ),
+      unserved: await unservedOf(capabilities()),
       flags: config.sharedFlags ?? {},
       findings: await (await import('../health/own-findings.ts')).ownFindings(host, triesWrites),
       refusals: transport.recentRefusals,
     }),
   };
+}
+
+async function unservedOf(capabilities: ReadonlyMap<string, RunningCapability>): Promise<string[]> {
+  const names = [...capabilities].map(async ([name, running]) =>
+    (await running.isServed?.()) === false ? name : [],
+  );
+  return (await Promise.all(names)).flat();
 }

@@ -1,5 +1,4 @@
 /** Runs a managed member in a set. It follows the size and the command line, and stops only when the others can do without it. */
-import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
@@ -14,7 +13,6 @@ import {
 import { greetOthers } from '@synod/coordination/control/managed/set-entry.ts';
 import { Tasks } from '@synod/coordination/control/task.ts';
 import { setupModule } from '@synod/coordination/setup/setup-module.ts';
-import { releaseVersion } from '../../../base/release/release-version.ts';
 import { NODE_RUNTIME } from '../../../base/runtime/runtime.ts';
 import type { HealthFinding } from '../../../host/health.ts';
 import { unreadiness } from '../../../host/readiness.ts';
@@ -22,7 +20,7 @@ import { parseJoinToken, pinOf } from '../../../services/joining/join-token.ts';
 import { callWithToken } from '../../../services/joining/token-call.ts';
 import { commitSetup } from '../cluster-calls.ts';
 import { JOIN_CALLS } from '../declared-calls.ts';
-import { SET_LOOK_MS, SET_SECRETS_MS, UPKEEP_MS } from '../limits.ts';
+import { SET_LACKS_MS, SET_LOOK_MS, SET_SECRETS_MS, UPKEEP_MS } from '../limits.ts';
 import { ManagedMember, type ManagedMemberParts } from '../managed-member.ts';
 import { leadersFindings, ownFindings, type SetParts } from './set-findings.ts';
 import { greet, type OwnGreeting, type SetPortAnswers, tokenOfKey } from './set-port.ts';
@@ -45,8 +43,6 @@ export class SetMember implements SetPortAnswers {
   private readonly parts: SetMemberParts;
   private readonly member: ManagedMember;
   private readonly tasks: Tasks;
-  /** Of the release and the command line. The chart adds its template's hash, which also covers the image and the resources. */
-  private readonly startHash: string;
   private isReady = false;
   private hasGivenOptions = false;
   /** As this member last read it. Only the leader keeps it current. */
@@ -62,9 +58,6 @@ export class SetMember implements SetPortAnswers {
       ...parts,
       tuning: { ...tuning, onHost: ({ checks }) => void checks.ofMember.push(() => this.findings()) },
     });
-    const { arguments: words, environment } = parts.given.sources;
-    this.startHash = hash('sha256', JSON.stringify([releaseVersion(), words, environment['POD_TEMPLATE']]));
-    this.member.settings.turns.resume(this.startHash, home.record.proof);
     this.failed = this.member.failed;
     this.ready = this.member.ready.then(() => {
       this.isReady = true;
@@ -84,7 +77,11 @@ export class SetMember implements SetPortAnswers {
     tasks.repeat('take the options of its command line into the settings', UPKEEP_MS, () =>
       this.giveOptions(),
     );
-    tasks.repeat('note that it serves', UPKEEP_MS, () => this.noteProof());
+    tasks.repeat(
+      'note what it serves',
+      SET_LACKS_MS,
+      () => this.isServing && member.settings.turns.noteLacks(member.control.ports),
+    );
     tasks.repeat('follow the size of the set', SET_LOOK_MS, () => this.followSize());
     tasks.repeat('keep the secrets of the set current', UPKEEP_MS, () => this.keepSecrets());
     tasks.repeat('get the new secrets of the cluster', SET_LOOK_MS, () => this.catchUpWithRotation());
@@ -127,7 +124,6 @@ export class SetMember implements SetPortAnswers {
   async stop(): Promise<void> {
     this.tasks.isStopped = true;
     await this.member.stop();
-    await this.tasks.run('note that it serves', () => this.noteProof());
   }
 
   private get isServing(): boolean {
@@ -142,12 +138,6 @@ export class SetMember implements SetPortAnswers {
 
   private get members() {
     return this.member.control?.ports.cluster.machine.directory.list() ?? [];
-  }
-
-  private noteProof(): void {
-    const { home } = this.parts;
-    const proof = this.member.settings.turns.proofOf(this.startHash);
-    if (proof !== undefined && !isDeepStrictEqual(proof, home.record.proof)) home.update({ proof });
   }
 
   /** Once for each start, so that members with different command lines do not undo each other's changes for ever. */

@@ -170,6 +170,7 @@ export class RunningWorker {
       route: (path) => this.routes.answer(path),
       ownFindings: (triesWrites) => findingsOf(host.checks.ofMember, triesWrites),
       health: (name, without) => capabilities.get(name)?.health?.(without) ?? [],
+      isServed: (name) => capabilities.has(name) && (capabilities.get(name)!.isServed?.() ?? true),
       async metrics(labels) {
         const work = host.admission.begin(SCRAPE, undefined);
         return await work.steps(await host.metrics.written(labels)).finally(() => work.end());
