@@ -1,6 +1,6 @@
 /** What the manual calls a machine: addresses, disks, installed releases, and the member that systemd would run there. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, symlinkSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { type Access, type Addresses, everythingOn, SERVED } from '../harness/everything-on.ts';
@@ -9,6 +9,7 @@ import { ROOT } from '../harness/paths.ts';
 import { removeData } from '../harness/remove-data.ts';
 import { target } from '../harness/target.ts';
 import { SlowLink } from './slow-link.ts';
+import { installSystemd, Unit } from './systemd.ts';
 
 export interface MachinePlan {
   readonly consensus: string;
@@ -43,6 +44,9 @@ export class Machine {
   readonly settings: Record<string, string>;
   /** The operator has started the member, and has not stopped or removed it. */
   isExpected = false;
+  isObserver = false;
+  /** Undefined: the drill starts and stops the member itself. */
+  unit: Unit | undefined;
   /** What follows `synod` at each start. */
   command: readonly string[] = ['start'];
   private readonly plan: MachinePlan;
@@ -73,8 +77,9 @@ export class Machine {
       mkdirSync(path, { recursive: true });
     symlinkSync(ROOT, this.path('/opt/synod-NEW'));
     symlinkSync(plan.release, this.path('/opt/synod-OLD'));
-    symlinkSync('synod-OLD', this.path('/opt/synod'));
+    this.useRelease('OLD');
     symlinkSync(this.path('/opt/synod/packages/server/src/synod.js'), this.path('/usr/local/bin/synod'));
+    installSystemd(root);
   }
 
   get dataDir(): string {
@@ -104,6 +109,12 @@ export class Machine {
 
   path(absolute: string): string {
     return join(this.root, absolute);
+  }
+
+  /** The command `synod` becomes that of /opt/synod-NAME. A unit keeps its program. */
+  useRelease(name: string): void {
+    rmSync(this.path('/opt/synod'), { force: true });
+    symlinkSync(`synod-${name}`, this.path('/opt/synod'));
   }
 
   /** A small disk, which disappears with the drill's namespaces. */
@@ -161,6 +172,14 @@ export class Machine {
     if (this.process?.isRunning) this.expectOrderly(await this.process.stop());
   }
 
+  /** Ctrl-C. From now on only `systemctl` on the PATH starts this unit. */
+  async leaveToSystemd(unit: string): Promise<void> {
+    const byHand = this.process;
+    this.process = undefined;
+    await byHand?.stop();
+    this.unit = new Unit(this.root, unit);
+  }
+
   untilLogged(words: string): Promise<void> {
     return this.process!.untilLogged(words);
   }
@@ -178,12 +197,14 @@ export class Machine {
   /** The machine is lost with its disk. Its replacement has the same addresses. */
   async destroy(): Promise<void> {
     await this.kill();
+    await this.unit?.destroy();
+    this.unit = undefined;
     for (const name of readdirSync(this.dataDir)) await removeData(join(this.dataDir, name));
   }
 
   checkRuns(): void {
-    if (this.isExpected && !this.process!.isRunning)
-      throw new Error(`${this.name} has ended by itself:\n${this.process!.logTail()}`);
+    if (this.isExpected && this.process?.isRunning === false)
+      throw new Error(`${this.name} has ended by itself:\n${this.process.logTail()}`);
   }
 
   private expectOrderly({ code }: { readonly code: number | null }): void {

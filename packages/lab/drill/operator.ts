@@ -45,7 +45,7 @@ export class Operator {
     let output = '';
     for (const line of lines) {
       if (line.startsWith('#')) await place.onComment?.(line);
-      else if (line.startsWith('systemctl ')) await this.systemctl(line, place.on);
+      else if (/^systemctl (start|stop) synod$/.test(line)) await this.systemctl(line, place.on);
       else if (/^synod (init|join) /.test(line)) await this.runMember(line, place);
       else output += await this.succeed(line, place);
     }
@@ -86,9 +86,7 @@ export class Operator {
 
   private systemctl(line: string, machine: Machine): Promise<void> {
     this.site.plan.say(`${machine.name}$ ${line}`);
-    if (line === 'systemctl start synod') return machine.start();
-    if (line === 'systemctl stop synod') return machine.stop();
-    throw new Error(`the drill cannot do what systemd does for: ${line}`);
+    return line.includes('start') ? machine.start() : machine.stop();
   }
 
   private async runMember(line: string, place: Place): Promise<void> {

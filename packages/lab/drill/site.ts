@@ -57,7 +57,7 @@ export class Site {
   }
 
   get serving(): Machine[] {
-    return this.running.filter(({ isWitness }) => !isWitness);
+    return this.running.filter(({ isWitness, isObserver }) => !isWitness && !isObserver);
   }
 
   /** Founds a cluster of `synod start`, enables authentication, and starts the load. */

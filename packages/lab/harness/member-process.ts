@@ -62,9 +62,10 @@ export class MemberProcess {
   readonly options: MemberOptions;
   /** If set, `endpoint` is this port of a namespace, and no longer the cluster's. */
   namespacePort: number | undefined;
+  /** The end of the latest start. */
+  exited: Promise<ExitedMember> = Promise.resolve({ code: null, signal: null });
   /** The process of the latest start. */
   private child: ChildProcess | undefined;
-  private exited: Promise<ExitedMember> = Promise.resolve({ code: null, signal: null });
   /** Offset in the log file at which the log of the latest start begins, in bytes. */
   private logOffset = 0;
 

@@ -1,9 +1,10 @@
-/** A member that is a program on a consensus library. It has its own flags, so give them to `spawn`. */
+/** Processes that do not take etcd's flags. */
 import { join } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { MemberProcess } from './member-process.ts';
 import { target } from './target.ts';
 
+/** A member that is a program on a consensus library. It has its own flags, so give them to `spawn`. */
 export async function programProcess({
   name,
   directory,
@@ -22,4 +23,18 @@ export async function programProcess({
     extraFlags: [],
     commandPrefix: [],
   });
+}
+
+/** Starts a member or an agent with exactly these words. Only its log shows whether it serves. */
+export function spawnProgram(
+  name: string,
+  logFile: string,
+  [command, ...words]: readonly string[],
+): MemberProcess {
+  const started = new MemberProcess({
+    ...{ name, logFile, target: { ...target, command: command!, leadingArguments: [] }, commandPrefix: [] },
+    ...{ clientPort: 0, peerPort: 0, dataDir: '', initialMembers: [], clusterToken: '', extraFlags: [] },
+  });
+  started.spawn(words);
+  return started;
 }
