@@ -43,6 +43,14 @@ export const DRILL_BUGS = {
     find: 'const self =',
     replacement: 'return true; $&',
   },
+  // This release writes the rows of keys in a new format before the cluster version has risen. It reads both formats.
+  'format-before-rise': {
+    drill: 'way-back-short',
+    // The whole URL leaves the earlier release as it is.
+    file: import.meta.resolve('../../coordination/src/keyspace/row.ts'),
+    find: /const ROW_VERSION = 1;(.*)version !== ROW_VERSION/s,
+    replacement: 'const ROW_VERSION = 2;$1version > ROW_VERSION',
+  },
 } as const;
 
 const name = new URL(import.meta.url).search.slice(1) as keyof typeof DRILL_BUGS | '';

@@ -21,6 +21,7 @@ export const EARLIER_RELEASES = {
   8: 'c667c1f9',
   9: '87488c5b',
   10: '3dd8b3c8',
+  11: '5f193872',
 } as const;
 
 /**

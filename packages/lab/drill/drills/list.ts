@@ -20,6 +20,7 @@ import { SCALE } from './scale.ts';
 import { SETTINGS } from './settings.ts';
 import { LOSE_EACH_SITE, LOSE_SITE, LOSE_SITE_OF_TWO } from './sites.ts';
 import { STOLEN_DISK } from './stolen-disk.ts';
+import { BAD_RELEASE, WAY_BACK, WAY_BACK_SHORT } from './way-back.ts';
 
 export const DRILLS: Readonly<Record<string, Drill>> = {
   replace: REPLACE_ALL,
@@ -41,6 +42,9 @@ export const DRILLS: Readonly<Record<string, Drill>> = {
   'managed-lose-two': MANAGED_LOSE_TWO,
   'managed-lose-all': MANAGED_LOSE_ALL,
   'managed-lose-site': MANAGED_LOSE_SITE,
+  'way-back': WAY_BACK,
+  'way-back-short': WAY_BACK_SHORT,
+  'bad-release': BAD_RELEASE,
   mistake: MISTAKE,
   'postgres-upgrade': POSTGRES_UPGRADE,
   settings: SETTINGS,

@@ -26,13 +26,15 @@ const replacing = () => new Section('cluster', 'Replace a member');
 export const MANAGED_REPLACE: Drill = {
   init,
   async run(site, operator) {
-    for (const on of site.founders) {
-      await operator.follow([replacing().quotes('synod health --without m3 --wait')], { on, as: 'm3' });
-      await on.destroy();
-      await joinEmpty(on, operator);
-    }
+    for (const on of site.founders) await replaceManaged(on, operator);
   },
 };
+
+export async function replaceManaged(on: Machine, operator: Operator): Promise<void> {
+  await operator.follow([replacing().quotes('synod health --without m3 --wait')], { on, as: 'm3' });
+  await on.destroy();
+  await joinEmpty(on, operator);
+}
 
 export const MANAGED_RESIZE: Drill = {
   init,
@@ -47,7 +49,7 @@ export const MANAGED_UPGRADE: Drill = {
   release: 'c667c1f9',
   init,
   async run(site, operator) {
-    const steps = new Section('members', 'Upgrade').block('ln -sfn');
+    const steps = new Section('upgrade', 'By hand').block('ln -sfn');
     for (const on of site.founders) {
       await operator.follow(steps, { on, as: 'm1' });
       // Members of both releases take turns to restart.
@@ -88,7 +90,7 @@ export const MANAGED_LOSE_SITE: Drill = {
   },
 };
 
-function backupWords({ plan }: Site, name: string): Record<string, string> {
+export function backupWords({ plan }: Site, name: string): Record<string, string> {
   return { '/mnt/backups': join(plan.directory, name), '/mnt/safe': plan.directory };
 }
 
@@ -168,13 +170,12 @@ async function joinFounder({ founders: [first, ...others] }: Site, operator: Ope
 export async function joinEmpty(on: Machine, operator: Operator): Promise<void> {
   // The cluster tells it the protocol.
   delete on.settings['consensus'];
-  const said = await operator.follow(new Section('cluster', 'Tokens').block('token create').slice(0, 1), {
-    on,
-  });
+  const [forVoter, forObserver] = new Section('cluster', 'Tokens').block('token create');
+  const said = await operator.follow([on.isObserver ? forObserver! : forVoter!], { on });
   await operator.follow(replacing().block('synod join'), { on, as: 'm3', words: tokenIn(said) });
 }
 
-function tokenIn(text: string): { TOKEN: string } {
+export function tokenIn(text: string): { TOKEN: string } {
   const token = /synod1\.\S+/.exec(text)?.[0];
   if (token === undefined) throw new Error(`no token was printed:\n${text}`);
   return { TOKEN: token };

@@ -49,7 +49,7 @@ export async function remove(on: Machine, operator: Operator): Promise<void> {
 export const UPGRADE: Drill = {
   release: EARLIER_RELEASES[3],
   async run(site, operator) {
-    const section = new Section('members', 'Upgrade');
+    const section = new Section('upgrade', 'By hand');
     const [ask, ...steps] = section.block('ln -sfn');
     const [first, ...others] = site.founders;
     const askOldRelease = section.quotes('synod endpoint health --cluster');

@@ -1,5 +1,6 @@
 /** The drill of docs/operate/placement.md: from three members to seven and back, while no request fails for good. */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { GroupList } from '@synod/dashboard/glance/group-list.ts';
 import type { FilesHealth } from '../../../server/src/capabilities/files/core/health-report.ts';
@@ -62,8 +63,9 @@ export const SCALE: Drill = {
   },
 };
 
-async function addNamespaces(site: Site, operator: Operator): Promise<void> {
-  const words = { PASSWORD: join(site.access.directory, 'password') };
+export async function addNamespaces(site: Site, operator: Operator): Promise<void> {
+  const words = { PASSWORD: join(site.access.directory, 'namespace-password') };
+  writeFileSync(words.PASSWORD, site.access.password, { mode: 0o600 });
   for (const { protocol, port, copies, store, address } of NAMESPACES) {
     const settings = `--protocol ${protocol} --port ${port} --copies ${copies} --root-password-file PASSWORD`;
     await operator.follow([`synod namespace create ${protocol} ${settings} --command-timeout 60s`], {
@@ -72,7 +74,7 @@ async function addNamespaces(site: Site, operator: Operator): Promise<void> {
     });
     const open: Store['open'] = (at, access, space) => {
       const { host, settings } = site.machines.find(({ addresses }) => addresses === at)!;
-      const own = `${host}:${port + Number(settings['namespace-port-offset'])}`;
+      const own = `${host}:${port + Number(settings['namespace-port-offset'] ?? 0)}`;
       return store.open({ ...at, [address]: own }, access, space);
     };
     const groups = new RegExp(`^ns-${protocol}-`);
@@ -121,7 +123,7 @@ async function blobsAt(on: Machine, operator: Operator): Promise<number> {
   return members.find(({ name }) => name === on.name)!.blobs;
 }
 
-function checkRetries({ load, plan }: Site): void {
+export function checkRetries({ load, plan }: Site): void {
   const lines = load.writers.flatMap(({ store, retried }) => {
     const third = retried.filter(({ errors }) => errors.length > 1).length;
     return retried.length === 0
