@@ -128,9 +128,11 @@ async function underSystemd(on: Machine, operator: Operator, unit = 'synod'): Pr
   });
 }
 
+/** The command gets no credentials, because it must find them itself. */
 function withUnits(on: Machine, rollbackFlags = ''): Place {
   const flag = `--unit-dir ${on.path(UNIT_DIRECTORY)}`;
-  return { on, words: { apply: `apply ${flag}`, rollback: `rollback ${flag}${rollbackFlags}` } };
+  const synod = 'env -i PATH="$PATH" synod';
+  return { on, words: { synod, apply: `apply ${flag}`, rollback: `rollback ${flag}${rollbackFlags}` } };
 }
 
 function programOf(on: Machine, release: string): string {
