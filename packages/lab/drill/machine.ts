@@ -203,6 +203,8 @@ export class Machine {
   }
 
   checkRuns(): void {
+    if (this.unit?.failure !== undefined)
+      throw new Error(`the unit of ${this.name} has failed:\n${this.unit.failure}`);
     if (this.isExpected && this.process?.isRunning === false)
       throw new Error(`${this.name} has ended by itself:\n${this.process.logTail()}`);
   }

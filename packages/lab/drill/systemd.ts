@@ -44,8 +44,10 @@ export class Unit {
   subState: SubState = 'dead';
   /** The `synod.js` of the last start. */
   program = '';
-  /** The end of the log of each process that ended by itself, or did not stop in order. */
-  readonly failures: string[] = [];
+  /** A process that has logged these words may end by itself. */
+  excuse: string | undefined;
+  /** The end of the log of the first process that ended without an excuse, or did not stop in order. */
+  failure: string | undefined;
   private readonly root: string;
   private readonly name: string;
   private readonly watcher;
@@ -67,9 +69,10 @@ export class Unit {
   async stop(): Promise<void> {
     clearTimeout(this.pause);
     if (this.process?.isRunning) {
+      const wasReady = this.subState === 'running';
       this.enter('stop-sigterm');
       const exited = await this.process.stop().catch(() => undefined);
-      if (exited?.code !== 0) this.failures.push(this.process.logTail());
+      if (wasReady && exited?.code !== 0) this.failure ??= this.process.logTail();
     }
     this.enter('dead');
   }
@@ -105,7 +108,7 @@ export class Unit {
     void started.exited.then(({ code }) => {
       writeFileSync(this.file(`${id}.log`), started.log());
       if (this.subState !== 'start' && this.subState !== 'running') return;
-      this.failures.push(started.logTail());
+      if (!(this.excuse && started.log().includes(this.excuse))) this.failure ??= started.logTail();
       if (code === 0 || code === RESTART_PREVENT_EXIT_STATUS)
         return this.enter(code === 0 ? 'dead' : 'failed');
       this.enter('auto-restart');

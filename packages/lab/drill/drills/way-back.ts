@@ -152,7 +152,6 @@ async function switchAll(site: Site, operator: Operator, to: 'OLD' | 'NEW', fres
     const place = withUnits(on, on === fresh ? ` --to ${programOf(on, 'OLD')}` : '');
     await operator.follow(to === 'NEW' ? applying() : goingBack(), place);
     checkRelease(on, to);
-    assert.deepEqual(on.unit!.failures, [], `a process on ${on.name} has failed`);
     on.useRelease(to);
   });
 }
@@ -227,4 +226,5 @@ if (process.argv[2] === 'join') {
 await import(${JSON.stringify(SYNOD_JS)});`;
   writeFileSync(program, source, { mode: 0o755 });
   on.useRelease('BAD');
+  on.unit!.excuse = CANNOT_START;
 }
