@@ -65,8 +65,8 @@ export interface CoordinationMemberParts {
   readonly voterReports?: VoterReports;
   /** The version of group 0, if this is another group. A group that ran ahead would keep its hosts from going back to their release. */
   readonly versionMax?: () => number;
-  /** In group 0: how much longer this member keeps the way back to the last release open. Default: 0. */
-  readonly trialLeftMs?: () => number;
+  /** In group 0: whether this member keeps the way back to the last release open. Default: false. */
+  readonly isInTrial?: () => boolean;
   readonly otherGroups?: OtherGroups;
   /** Observers prefer a parent in their own zone. */
   readonly zone?: string | undefined;

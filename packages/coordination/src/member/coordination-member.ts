@@ -531,7 +531,7 @@ export class CoordinationMember implements OutputReceivers {
       calls: this.calls,
       reaches: (peer) => this.parts.isLinkedInTree?.(peer) || this.isLinked(peer),
       versionMax: this.parts.versionMax ?? (() => this.observers?.registrar?.version),
-      trialLeftMs: this.parts.trialLeftMs ?? (() => 0),
+      isInTrial: this.parts.isInTrial ?? (() => false),
       roundTicks: electionTimeoutTicks,
       submit: this.submitAsMember,
       admitted: (peer) => this.parts.agreedTransport.release(peer),

@@ -29,8 +29,8 @@ export interface VersionAgreementParts {
   readonly reaches: (peer: MemberId) => boolean;
   /** At the leader: the latest version that all present observers understand (O8), or in another group that of group 0. */
   readonly versionMax?: () => number | undefined;
-  /** How much longer this member keeps the way back to the last release open. */
-  readonly trialLeftMs: () => number;
+  /** Whether this member keeps the way back to the last release open. */
+  readonly isInTrial: () => boolean;
   /** The time between two rounds of questions. */
   readonly roundTicks: number;
   readonly submit: (command: RaiseVersionCommand, done: () => void) => void;
@@ -110,10 +110,10 @@ export class VersionAgreement {
   }
 
   private get own(): PeerVersions {
-    const { machine, trialLeftMs } = this.parts;
+    const { machine, isInTrial } = this.parts;
     const understood = machine.modules.version;
     const held = Math.max(FIRST_TRIAL_VERSION - 1, machine.clusterVersion);
-    return { understood, accepted: trialLeftMs() > 0 ? Math.min(understood, held) : understood };
+    return { understood, accepted: isInTrial() ? Math.min(understood, held) : understood };
   }
 
   /**

@@ -37,7 +37,7 @@ test('S9 a group whose hosts are upgraded waits for the version of group 0', () 
     calls: { serve: () => {} },
     versionMax: () => versionMax,
     roundTicks: 1,
-    trialLeftMs: () => 0,
+    isInTrial: () => false,
     submit: ({ version }: { version: number }) => raised.push(version),
   } as unknown as VersionAgreementParts);
   agreement.tick();
@@ -60,7 +60,7 @@ function leaderInTrial(clusterVersion: number, trialLeftMs: number, answer: numb
     replica: { status: () => ({ role: 'leader', membership }) },
     calls: { serve: () => {}, call },
     reaches: () => true,
-    trialLeftMs: () => trialLeftMs,
+    isInTrial: () => trialLeftMs > 0,
     roundTicks: 1,
     admitted: () => {},
     submit: ({ version }: { version: number }) => raised.push(version),

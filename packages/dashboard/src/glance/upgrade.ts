@@ -47,7 +47,9 @@ export function wayBackSentences(upgrade: UpgradeVerdict | undefined): string[] 
   return [
     `The way back to release ${releaseOfVersion(clusterVersion)} is open: the cluster version is still ${clusterVersion}.`,
     `It rises to ${nextVersion} ${whenText(upgrade)}.`,
-    ...(clusterVersion in observers ? ['An observer holds that back only while it runs.'] : []),
+    ...(clusterVersion in observers
+      ? ['An observer that has been away for ten minutes does not hold that back.']
+      : []),
     waiting.length === 0 ? 'No feature waits for that.' : `These wait for that: ${listText(waiting)}.`,
   ];
 }

@@ -10,7 +10,7 @@ import * as present from '@synod/server/replicated/replicate.ts';
 import { EARLIER_RELEASES, earlierRelease } from '../../harness/earlier-release.ts';
 
 /** The first has no `machineVersion` and no backups. The second cannot read the early offer of a snapshot. */
-const RELEASES = { '0.8': EARLIER_RELEASES[8], '0.10': EARLIER_RELEASES[10], '0.11': '5f193872' };
+const RELEASES = { '0.8': EARLIER_RELEASES[8], '0.10': EARLIER_RELEASES[10], '0.11': EARLIER_RELEASES[11] };
 
 /** Its state is large enough for an early offer. Version 2 saves another field, so its digest differs. */
 function counter(machineVersion: number) {

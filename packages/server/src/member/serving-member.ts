@@ -156,7 +156,9 @@ export class ServingMember {
       zone: config.zone,
       observing,
       isLinkedInTree: (peer) => transport.reaches(peer as MemberId),
-      trialLeftMs: () => this.trial.leftMs,
+      isInTrial: () =>
+        this.trial.leftMs > 0 ||
+        this.member.observers?.registrar?.hasLatelyHeardBelow(parts.machine.modules.version) === true,
       mayFeed: () => this.isServing && !parts.recovery.isUnderWay,
       otherGroups: {
         need: (id) => this.control.departures.need(id),

@@ -10,6 +10,8 @@ import { type ObserverPresence, type ObserverSighting, ROUND_MS } from './sighti
 
 /** Time for an orphan to find a parent, and for its report to climb the tree. */
 const PRESENT_MS = 8 * ROUND_MS;
+/** Time for the reboot of a machine. */
+const RESTART_MS_MAX = 600_000;
 
 export interface ObserverRegistrarParts {
   readonly roster: ObserverRoster;
@@ -49,6 +51,14 @@ export class ObserverRegistrar implements ObserverPresence {
     return this.sightings.reduce(
       (lowest, { version }) => Math.min(lowest, version),
       Number.POSITIVE_INFINITY,
+    );
+  }
+
+  /** Whether an observer that may only be restarting has reported an earlier cluster version. */
+  hasLatelyHeardBelow(version: number): boolean {
+    const sinceMs = this.parts.nowMs() - RESTART_MS_MAX;
+    return [...this.seen.values()].some(
+      ({ sighting, atMs }) => atMs > sinceMs && sighting && sighting.version < version,
     );
   }
 

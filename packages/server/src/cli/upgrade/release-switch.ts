@@ -30,6 +30,8 @@ const POLL_MS = 500;
 const FIGURE = /\d[\d,]*(?:\.\d+)?/g;
 /** A release must serve for this long. Otherwise one that exits at its first request would pass. */
 const SETTLE_MS = 3_000;
+/** By default, systemd then kills a process that does not stop. */
+const STOP_MS_MAX = 90_000;
 
 export class ReleaseSwitch {
   private readonly parts: SwitchParts;
@@ -82,7 +84,7 @@ export class ReleaseSwitch {
       this.refuseIfClosed(release, await this.look());
       await this.confirmTurn();
       const trouble = await this.restart(back, this.parts.unit.former, release, before);
-      return `It is back on release ${release}${trouble === undefined ? '.' : `, but there ${trouble}`}`;
+      return `It is back on release ${release}${trouble === undefined ? '.' : `, and fails there too: ${trouble}`}`;
     } catch (error) {
       if (!(error instanceof CommandFailure || error instanceof CallFailure)) throw error;
       return `It could not be switched back: ${error.message}.`;
@@ -141,12 +143,12 @@ export class ReleaseSwitch {
       const verdict = isUp ? await this.look() : undefined;
       const trouble = isUp
         ? (this.whyNotOn(release, verdict) ?? (verdict && lossOf(this.title, before, verdict)))
-        : 'it is not ready.';
+        : `it ${isNew ? 'is not ready' : 'has not stopped'}.`;
       if (trouble === undefined && performance.now() - troubledMs >= SETTLE_MS) return undefined;
       if (trouble === undefined) continue;
       troubledMs = performance.now();
       this.tell(`Waiting: ${trouble}`);
-      if (progress.idleMs(trouble) > patienceMs)
+      if (progress.idleMs(trouble) > patienceMs + (isNew ? 0 : STOP_MS_MAX))
         return await this.withLog(`for ${durationText(patienceMs / 1_000)} (--patience), ${trouble}`, state);
     }
   }
