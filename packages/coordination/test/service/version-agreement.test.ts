@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memberId } from '@synod/consensus';
+import { ObserverRegistrar } from '../../src/service/observers/observer-registrar.ts';
 import type { CallOutcome } from '../../src/service/peer-calls.ts';
 import { VersionAgreement, type VersionAgreementParts } from '../../src/service/version-agreement.ts';
 
@@ -81,4 +82,14 @@ test('S9 version 12 waits for the trial of every member, or for the operator', (
 test('S9 the operator cannot raise the version past a member that is older or silent', () => {
   assert.equal(leaderInTrial(11, 0, [11]).atFinish, undefined);
   assert.equal(leaderInTrial(11, 0, undefined).atFinish, undefined);
+});
+
+test('O8 an observer of an earlier release keeps the trial going while it restarts, but not for ever', () => {
+  let nowMs = 0;
+  const registrar = new ObserverRegistrar({ nowMs: () => nowMs } as never);
+  registrar.saw('a', { version: 11 } as never);
+  nowMs = 60_000;
+  assert.deepEqual([registrar.hasLatelyHeardBelow(12), registrar.hasLatelyHeardBelow(11)], [true, false]);
+  nowMs = 3_600_000;
+  assert.equal(registrar.hasLatelyHeardBelow(12), false);
 });

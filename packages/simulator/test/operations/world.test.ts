@@ -3,7 +3,7 @@ import { testWorld } from '../world-tests.ts';
 
 testWorld({
   name: 'operations',
-  rules: 'HE1 to HE3, RC1 to RC8, MC5, MC6, MC9, MS1, MS3, MS4, GR5, H10, TI1 and W8',
+  rules: 'HE1 to HE3, RC1 to RC8, MC5, MC6, MC9, MC15, MS1, MS3, MS4, MS6, GR5, H10, TI1 and W8',
   cases: ['recoveries', 'destroyed', 'interrupted', 'setStops', 'setRemovals'],
   shortSeeds: [6, 19, 21],
   longSeeds: 60,

@@ -5,6 +5,7 @@ import { mayPass } from '@synod/client/patience.ts';
 import { releaseOfVersion } from '@synod/dashboard/glance/upgrade.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { durationText } from '@synod/dashboard/text/quantities.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
 import { CommandFailure } from '../../terminal/commands/command-failure.ts';
 import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 import {
@@ -96,7 +97,7 @@ export class ReleaseSwitch {
     if (Number(release.split('.')[1]) < clusterVersion)
       throw new CommandFailure(
         EXIT_FAILED,
-        `there is no way back to release ${release}. The cluster version has risen to ${clusterVersion}, so the data needs release ${releaseOfVersion(clusterVersion)} or later. To go back, restore a backup from before the rise`,
+        `there is no way back to release ${release}. The cluster version has risen to ${clusterVersion}, so the data needs release ${releaseOfVersion(clusterVersion)} or later. To go back, restore a backup from before the rise with --backup ID. \`synod backup list\` shows which release each one needs`,
       );
   }
 
@@ -179,8 +180,9 @@ export class ReleaseSwitch {
       try {
         return await ask();
       } catch (error) {
-        if (!mayPass(error)) throw error;
-        const trouble = `the cluster does not answer (${error.message})`;
+        const isFull = error instanceof CallFailure && error.status.code === STATUS.resourceExhausted;
+        if (!isFull && !mayPass(error)) throw error;
+        const trouble = `the cluster does not ${isFull ? 'take writes' : 'answer'} (${error.message})`;
         if (performance.now() > endMs)
           throw new CommandFailure(
             EXIT_FAILED,

@@ -10,7 +10,7 @@ import { badArguments, CommandFailure } from '../../terminal/commands/command-fa
 import { booleanFlag, durationFlag, flagValues, textFlag } from '../../terminal/commands/flags.ts';
 import { GLOBAL_FLAGS, readEnvironment } from '../../terminal/commands/global-flags.ts';
 import { checkFormat, firstWord, report } from '../../terminal/commands/own-commands.ts';
-import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
+import { EXIT_FAILED, EXIT_INTERRUPTED } from '../../terminal/process/exit-codes.ts';
 import { printable } from '../../terminal/process/help-layout.ts';
 import { SLOW_NETWORK_GRACE_MS } from '../client/ask-health.ts';
 import { clientOptions } from '../client/client-options.ts';
@@ -45,7 +45,10 @@ export const upgradeApply = clientCommand({
     switchUnits(context, async (unit) => {
       const [node, file] = ownProgram();
       const target = [node, ...unit.program.slice(1, -1), file];
-      return [target, isSameProgram(unit.program, target) ? unit.former : withoutLinks(unit.program)];
+      const { isReady, isStopped } = await unit.state();
+      if (isSameProgram(unit.program, target)) return [target, unit.former];
+      // A release that fails is no place to go back to.
+      return [target, (isReady || isStopped ? undefined : unit.former) ?? withoutLinks(unit.program)];
     }),
 });
 
@@ -92,6 +95,12 @@ async function switchUnits(
     );
   // A connection of ssh that breaks must not leave a failing release in place.
   process.on('SIGHUP', () => {});
+  terminal.interrupted.addEventListener('abort', () => {
+    terminal.error(
+      'Interrupted. The unit may have been switched: run the command again, or `synod upgrade rollback`.\n',
+    );
+    process.exit(EXIT_INTERRUPTED);
+  });
   const results: string[] = [];
   for (const unit of units) {
     const change = new ReleaseSwitch({

@@ -17,6 +17,8 @@ export interface UnitState {
   readonly isReady: boolean;
   /** Its process has ended, or never began. */
   readonly isDown: boolean;
+  /** It is down, and has not failed. */
+  readonly isStopped: boolean;
 }
 
 const run = promisify(execFile);
@@ -79,6 +81,7 @@ export class SystemdUnit {
       invocation: property('InvocationID'),
       isReady: state === 'running',
       isDown: /^(auto-restart|failed|dead)/.test(state),
+      isStopped: state === 'dead',
     };
   }
 

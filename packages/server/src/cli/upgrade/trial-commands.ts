@@ -51,7 +51,7 @@ export const upgradeStatus = clientCommand({
 export const upgradeFinish = clientCommand({
   usage: '',
   description:
-    'Raises the cluster version. Afterwards the earlier release refuses the data and new backups. All members must run.',
+    'Raises the cluster version. Afterwards the earlier release cannot use the data or new backups. All members must run.',
   flags: {},
   examples: ['synod upgrade finish'],
   graceMs: SLOW_NETWORK_GRACE_MS,
