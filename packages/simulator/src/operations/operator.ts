@@ -1,6 +1,12 @@
 /** Does what the manual allows, in any order and one thing at a time. A command that is interrupted is run again. */
 import { majoritySize } from '@synod/consensus';
-import { type Command, isPlainLearner, MEMBER_CALLER, placementsModule } from '@synod/coordination';
+import {
+  type Command,
+  isPlainLearner,
+  MEMBER_CALLER,
+  observersModule,
+  placementsModule,
+} from '@synod/coordination';
 import { failuresIn } from '@synod/coordination/control/departure-rules.ts';
 import { grantRepair } from '@synod/coordination/control/grant-repair.ts';
 import { admit } from '@synod/coordination/control/managed/admission.ts';
@@ -80,6 +86,9 @@ export class Operator {
     const dead = machine.directory.list().find(({ id }) => !runs(id));
     if (dead !== undefined)
       return `the removal of ${dead.name || dead.id} gives ${await this.remove(dead.id)}`;
+    // A recovery may lose the first generation. The question of a real observer without a parent makes the members draw another.
+    if (cluster.world.observers.length > 0 && machine.state(observersModule).generation === 0)
+      await this.command({ module: 'observers', kind: 'begin', generation: Math.ceil(cluster.nowMs) });
     const takers = machine.state(placementsModule).takers();
     if (takers.length >= 3 && takers.some(({ clientUrls }) => clientUrls.length > 0)) return undefined;
     await this.grow();

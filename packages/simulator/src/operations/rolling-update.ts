@@ -18,7 +18,7 @@ export class RollingUpdate {
   constructor(cluster: OperatedCluster, platform: SetPlatform) {
     this.cluster = cluster;
     this.platform = platform;
-    this.machines = cluster.listed.filter(({ isOff }) => !isOff);
+    this.machines = cluster.listed.filter(({ isOff, state }) => !isOff && state !== 'broken');
   }
 
   async run(): Promise<void> {
