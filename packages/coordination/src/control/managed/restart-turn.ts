@@ -1,7 +1,7 @@
 /** Gathers the facts for `TurnRule` at a member, and watches whether the member serves again after a change (MC5, MC15). */
 
 import { keyspaceModule } from '../../keyspace/keyspace-module.ts';
-import { isPlainLearner, key } from '../../state/values.ts';
+import { isPlainLearner, key, NO_LEASE } from '../../state/values.ts';
 import type { MemberControl } from '../member-control.ts';
 import type { ControlPorts } from '../ports.ts';
 import { idsOf, spareOf, takeSurvey } from '../survey.ts';
@@ -81,8 +81,8 @@ export class RestartTurns {
     });
     // The survey has brought the state up to date. It may have taken seconds, in which a voter that it counts on was removed.
     const isOutdated = members.some(({ id, isLearner }) => !isLearner && !machine.directory.member(id));
-    const isUpgrading = machine.state(keyspaceModule).recordOf(key(UPGRADE_TURN_KEY)) !== undefined;
-    if (wait !== undefined || isOutdated || isUpgrading) return false;
+    const { lease = NO_LEASE } = machine.state(keyspaceModule).recordOf(key(UPGRADE_TURN_KEY)) ?? {};
+    if (wait !== undefined || isOutdated || lease !== NO_LEASE) return false;
     this.prove(lacks);
     this.rule = undefined;
     return true;

@@ -1,7 +1,10 @@
 /** The one rule by which members restart in turns: for settings, for a set's platform, and for `synod upgrade` (MC5, MC15). */
 import { majoritySize } from '@synod/consensus';
 
-/** `synod upgrade` holds this key during its turn, because members of earlier releases can claim no turn for it. Its value is a name. */
+/**
+ * `synod upgrade` holds this key during its turn, because members of earlier releases can claim no turn for it. Its value is a name.
+ * Without a lease it does not count: a mirror or an import may have copied it.
+ */
 export const UPGRADE_TURN_KEY = '//upgrade/turn';
 /** With fewer voters, every restart is a pause. */
 const VOTERS_WITH_SPARE = 3;

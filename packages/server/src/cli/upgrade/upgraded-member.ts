@@ -11,6 +11,7 @@ import {
   TurnRule,
   UPGRADE_TURN_KEY,
 } from '@synod/coordination/control/managed/turn-rule.ts';
+import { NO_LEASE } from '@synod/coordination/state/values.ts';
 import type { HealthFinding, HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { CLUSTER_CALLS } from '../../member/managed/declared-calls.ts';
@@ -19,6 +20,8 @@ import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 import { askHealth, seesLeader } from '../client/ask-health.ts';
 
 const TURN_LEASE_SECONDS = 30;
+/** In etcdserverpb.Compare.CompareTarget. A missing key has no lease either. */
+const COMPARE_LEASE = 4;
 const WAITS = {
   restarts: 'restarts',
   hasLost: 'does not serve everything again since its last change',
@@ -61,7 +64,7 @@ export class UpgradedMember {
     const key = UPGRADE_TURN_KEY;
     try {
       const { succeeded } = await this.client.call(RPC.transaction, {
-        compare: [{ key, version: 0 }],
+        compare: [{ key, target: COMPARE_LEASE, lease: NO_LEASE }],
         success: [{ request_put: { key, value: this.name, lease: this.turn.lease } }],
       });
       return succeeded ? undefined : 'another machine has the turn';
@@ -73,7 +76,7 @@ export class UpgradedMember {
 
   private async whyWait(): Promise<string | undefined> {
     const { kvs } = await this.client.call(RPC.range, { key: UPGRADE_TURN_KEY });
-    const holder = kvs.find(({ lease }) => lease !== this.turn?.lease);
+    const holder = kvs.find(({ lease }) => lease !== NO_LEASE && lease !== this.turn?.lease);
     if (holder !== undefined) return `${holder.value} has the turn`;
     const now = await this.verdict([]);
     let supposed = now;
