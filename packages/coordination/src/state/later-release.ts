@@ -1,5 +1,5 @@
 /** What a later release has stored is not damaged. Nothing may repair it, replace it or set it aside. */
-import { MalformedBytes } from '@synod/consensus';
+import { MalformedBytes } from '@synod/consensus/bytes/malformed.ts';
 
 export const FROM_LATER_RELEASE = 'is from a later release of Synod';
 

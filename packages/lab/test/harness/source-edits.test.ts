@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { pathToFileURL } from 'node:url';
 import { PLANTED_BUGS, SMALL_LIMITS } from '../../crash-images/source-edits.ts';
 import { DRILL_BUGS } from '../../drill/plant.ts';
 import { ROOT } from '../../harness/paths.ts';
@@ -20,7 +21,7 @@ for (const [name, edits] of Object.entries({
 }))
   test(`each edit of ${name} finds its text`, () => {
     for (const { file, find } of Object.values(edits)) {
-      const paths = sources.filter((path) => path.endsWith(file));
+      const paths = sources.filter((path) => pathToFileURL(join(ROOT, path)).href.endsWith(file));
       assert.ok(paths.length > 0, `no source file ends with ${file}`);
       for (const path of paths) {
         const source = readFileSync(join(ROOT, path), 'utf8');

@@ -10,12 +10,12 @@ import { lossOf } from '../../src/cli/upgrade/upgraded-member.ts';
 
 const NEW = ['/usr/bin/node', '/opt/100% new$/synod.js'];
 const NEW_TEXT = '/usr/bin/node "/opt/100%% new$$/synod.js"';
+const { PATH } = process.env;
 const onLinux = { skip: process.platform !== 'linux' };
 
 /** Its `systemctl` does nothing. */
 function directoryWith(t: TestContext, files: Record<string, string>): string {
   const directory = mkdtempSync(join(tmpdir(), 'synod-units-'));
-  const { PATH } = process.env;
   t.after(() => {
     process.env['PATH'] = PATH;
     rmSync(directory, { recursive: true });

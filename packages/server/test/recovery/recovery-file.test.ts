@@ -16,7 +16,10 @@ test('version 1 opens, and a later version is refused', (t) => {
     return recoveryFile(directory).read();
   };
   for (const facts of [FIRST, SECOND]) assert.deepEqual(read({ version: 1, ...facts }), facts);
-  assert.throws(() => read({ version: 3, ...FIRST }), /recovery.json cannot be read: it has version 3/);
+  assert.throws(
+    () => read({ version: 3, ...FIRST }),
+    /recovery.json cannot be read: it is from a later release of Synod, and has format 3/,
+  );
 });
 
 test('RC8: the file has version 2 only while a journal is outdated', (t) => {

@@ -37,16 +37,19 @@ for (const protocol of PROTOCOLS) {
     await members[2]!.submit({ add: 1 });
     await members[2]!.close();
     const stateFile = (at: number) => join(options[at]!.dataDirectory, 'state.bin');
-    const firstStates = [0, 1].map((at) => readFileSync(stateFile(at)));
-    for (let left = 16_000; left > 0; left -= 2_000)
-      await Promise.all(Array.from({ length: 2_000 }, (_, i) => members[i % 2]!.submit({ add: 1 })));
-    // The leader keeps its log until the closed member has been silent for an election timeout.
-    let count = 16_001;
-    await until('both members have saved their states, and so trim their logs', async () => {
-      const haveSaved = firstStates.every((first, at) => !first.equals(readFileSync(stateFile(at))));
-      assert.equal(await members[0]!.submit({ add: 1 }), ++count);
-      return haveSaved;
-    });
+    let count = 1;
+    // The trim follows the sync of a saved state. So only the next save shows that the log is trimmed.
+    for (let saves = 0; saves < 2; saves++) {
+      const lastStates = [0, 1].map((at) => readFileSync(stateFile(at)));
+      for (let left = 16_000; left > 0; left -= 2_000, count += 2_000)
+        await Promise.all(Array.from({ length: 2_000 }, (_, i) => members[i % 2]!.submit({ add: 1 })));
+      // The leader keeps its log until the closed member has been silent for an election timeout.
+      await until('both members have saved their states', async () => {
+        const haveSaved = lastStates.every((last, at) => !last.equals(readFileSync(stateFile(at))));
+        assert.equal(await members[0]!.submit({ add: 1 }), ++count);
+        return haveSaved;
+      });
+    }
     const late = counter();
     const load = context.mock.method(late, 'load');
     members[2] = await replicate(late, options[2]!);

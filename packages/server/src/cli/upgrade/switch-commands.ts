@@ -30,14 +30,14 @@ const FLAGS = {
   'unit-dir': textFlag('where the units of systemd are', { default: '/etc/systemd/system' }),
 };
 const STEPS =
-  'It waits for the member’s turn, restarts the unit, and waits until the member serves all that it served. Otherwise it switches back. Run it as root on every machine, in any order or at once.';
+  'It waits for the turn of the member, restarts the unit, and waits until the member serves all that it served. Otherwise it switches back. Run it as root on every machine, in any order or at once.';
 
 type Context = CommandContext<typeof FLAGS>;
 type Route = readonly [target: Program, former: Program | undefined];
 
 export const upgradeApply = clientCommand({
   usage: '[options]',
-  description: `Run the new release’s \`synod\`. ${STEPS}`,
+  description: `Run the \`synod\` of the new release. ${STEPS}`,
   flags: FLAGS,
   examples: ['/opt/synod-NEW/bin/synod upgrade apply', 'synod upgrade apply --name m1'],
   graceMs: SLOW_NETWORK_GRACE_MS,
