@@ -32,10 +32,13 @@
 
 {{- /* Only `helm install` and `helm upgrade` see the running release. */}}
 {{- $protocol := dig "data" "protocol" "" (lookup "v1" "Secret" .Release.Namespace (print $name "-admin")) | b64dec }}
-{{- if and $protocol (ne $protocol .Values.protocol) (not .Values.restore.target) }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- /* The members ignore a wrong protocol, and health warns of it. If it was wrong before, it must not block the mend of something else. */}}
+{{- $isAsBefore := contains (print "--consensus=" .Values.protocol) (toJson $running) }}
+{{- if and $protocol (ne $protocol .Values.protocol) (not $isAsBefore) (not .Values.restore.target) }}
 {{- fail (printf "protocol must be %s, which the cluster runs. Only a restore changes it." $protocol) }}
 {{- end }}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- with $running }}
 {{- $was := .metadata.annotations | default dict }}
 {{- $storage := print $.Values.storage.size " " $.Values.storage.className | trim }}
 {{- if ne (get $was "synod/storage" | default $storage) $storage }}
