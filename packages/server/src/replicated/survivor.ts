@@ -2,6 +2,7 @@
  * Makes a survivor the only member of its cluster. The cluster gets a new id on the wire. Removing the others would not be enough: the
  * survivor may never have heard of some of them, and it would follow such a member as its leader.
  */
+
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -21,6 +22,7 @@ import {
   type SurvivorPosition,
   type SurvivorRules,
 } from '@synod/consensus';
+import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 import { writeWhole } from '@synod/network/files/durable-files.ts';
 import { InvalidError, OutcomeUnknownError } from '@synod/sdk/errors.ts';
 import type { ListedMember } from '../engine/transport/cluster-question.ts';
@@ -210,8 +212,10 @@ function unfit(why: string): InvalidError {
 function readRecord(home: MachineHome, identity: MemberIdentity): RecoveryRecord {
   const path = home.pathOf(RECORD_FILE);
   if (!existsSync(path)) return { clusterId: identity.clusterId, formerClusterIds: [], isFinished: true };
+  let problem = 'is damaged. Put back a copy of it, or replace this member';
   try {
     const { version, clusterId, formerClusterIds, isFinished } = JSON.parse(readFileSync(path, 'utf8'));
+    if (version > RECORD_VERSION) problem = fromLaterRelease({ format: version });
     if (
       version === RECORD_VERSION &&
       /^[0-9a-f]{16}$/.test(clusterId) &&
@@ -221,9 +225,7 @@ function readRecord(home: MachineHome, identity: MemberIdentity): RecoveryRecord
   } catch {
     // The remedy is the same as for wrong content.
   }
-  throw new StartFailure(
-    `${path} is damaged, or from a newer release. Put back a copy of it, or replace this member.`,
-  );
+  throw new StartFailure(`${path} ${problem}.`);
 }
 
 function writeRecord(home: MachineHome, record: RecoveryRecord): void {
