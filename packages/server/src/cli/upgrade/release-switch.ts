@@ -54,7 +54,8 @@ export class ReleaseSwitch {
     const { isReady } = await unit.state();
     const isChange = !isSameProgram(unit.program, target);
     // A member that does not run needs no turn, and its cluster may have no majority.
-    const first = isReady && !isForced ? await this.persistently(() => member?.verdict()) : await this.look();
+    const first =
+      isReady && !isForced ? await this.persistently(() => member?.firstVerdict()) : await this.look();
     if (isReady && !isChange && this.whyNotOn(release, first) === undefined) {
       const trouble = first && lossOf(this.title, undefined, first);
       return `${this.title} runs release ${release} already.${trouble ? ` But \`synod health\` says: ${trouble}` : ''}`;
@@ -107,7 +108,7 @@ export class ReleaseSwitch {
     if (member === undefined) return undefined;
     for (; ; await delay(POLL_MS * (1 + Math.random()))) {
       const reason = await this.persistently(() => member.takeTurn());
-      if (reason === undefined) return await this.persistently(() => member.verdict([]));
+      if (reason === undefined) return await this.persistently(() => member.verdict());
       this.tell(`Waiting: ${reason}`);
     }
   }
@@ -171,7 +172,7 @@ export class ReleaseSwitch {
 
   /** Undefined: the cluster does not answer. */
   private async look(): Promise<HealthVerdict | undefined> {
-    return await this.parts.member?.verdict([]).catch(ignoreFailedCall);
+    return await this.parts.member?.verdict().catch(ignoreFailedCall);
   }
 
   /** Outlasts restarts of other members, and elections. */

@@ -41,7 +41,12 @@ export class UpgradedMember {
   }
 
   /** Rejects also if the cluster has no member or observer of this name. */
-  verdict(without = [this.name]): Promise<HealthVerdict> {
+  async firstVerdict(): Promise<HealthVerdict> {
+    await this.verdict([this.name]);
+    return await this.verdict();
+  }
+
+  verdict(without: readonly string[] = []): Promise<HealthVerdict> {
     return needHealth(this.client, without);
   }
 
@@ -78,10 +83,10 @@ export class UpgradedMember {
     const { kvs } = await this.client.call(RPC.range, { key: UPGRADE_TURN_KEY });
     const holder = kvs.find(({ lease }) => lease !== NO_LEASE && lease !== this.turn?.lease);
     if (holder !== undefined) return `${holder.value} has the turn`;
-    const now = await this.verdict([]);
+    const now = await this.verdict();
     let supposed = now;
     const wait = await this.rule.ask(this.name, await this.members(now), async (without) => {
-      supposed = await this.verdict([...without]);
+      supposed = await this.verdict(without);
       return evidenceOf(now, supposed);
     });
     if (wait?.kind !== 'needed') return wait && `${wait.member} ${WAITS[wait.kind]}`;
