@@ -19,6 +19,7 @@ export interface UpgradeVerdict {
 }
 
 const NAMES_SHOWN = 8;
+const DAY_SECONDS = 86_400;
 
 /** The middle number of a release is its cluster version. */
 export function releaseOfVersion(clusterVersion: number): string {
@@ -65,6 +66,13 @@ function whenText(upgrade: UpgradeVerdict): string {
   const once = awaited.length === 0 ? '' : `once ${awaitedText(upgrade)}, `;
   if (seconds === 0) return `${once}by itself`;
   const byItself =
-    seconds === undefined ? '' : `, or by itself ${once ? 'after the trial' : `in ${durationText(seconds)}`}`;
+    seconds === undefined
+      ? ''
+      : `, or by itself ${once ? 'after the trial' : `in ${durationText(roundedToDays(seconds))}`}`;
   return `${once}with \`synod upgrade finish\`${byItself}`;
+}
+
+/** `durationText` rounds down, and would call a trial that has just begun 6 days. */
+function roundedToDays(seconds: number): number {
+  return seconds < 2 * DAY_SECONDS ? seconds : Math.round(seconds / DAY_SECONDS) * DAY_SECONDS;
 }

@@ -168,8 +168,13 @@ function evidenceOf(now: HealthVerdict, supposed: HealthVerdict): TurnEvidence {
     return voting.length >= majoritySize(voterCount) && left.length < majoritySize(voterCount);
   });
   const needsEveryDisk = now.caveats !== undefined && failuresIn(supposed).every((one) => one.isLackOfDisks);
+  const isWitness = (name: string) => now.sites?.some((site) => site.name === name && site.isWitness);
+  const leavesOnlyWitnesses = now.members?.every(
+    ({ name }) => supposed.without.includes(name) || isWitness(name),
+  );
+  const isWaitingUseless = needsEveryDisk || leavesOnlyWitnesses || failuresIn(now).length > 0;
   return {
-    isSafe: supposed.isOk || (!losesMajority && (needsEveryDisk || failuresIn(now).length > 0)),
+    isSafe: supposed.isOk || (!losesMajority && isWaitingUseless),
     broken: (now.members ?? []).flatMap(({ name, release }) =>
       release !== undefined && findingsAbout(name, now).length > 0 ? name : [],
     ),
