@@ -1,13 +1,14 @@
 /** A barrier: each process waits until enough have arrived, and when leaving, until all have left. */
 import { RPC } from '@synod/client/rpc.ts';
 import { prefixRange, untilFirst } from '@synod/client/turn.ts';
+import { atAbort } from './cancellation.ts';
 import { ClosedError, InvalidError, LeaseLostError } from './errors.ts';
 import { ownPrefix } from './key-selection.ts';
 import { count } from './keys.ts';
 import type { Lease, LeaseKeeper, LeaseOptions } from './lease.ts';
 import { enqueueSurely } from './lock.ts';
 import { op } from './operations.ts';
-import { atAbort, errorOf, type Requests, untilKnown } from './requests.ts';
+import { errorOf, type Requests, untilKnown } from './requests.ts';
 import { toText, toWire } from './text.ts';
 import { transact, when } from './transaction.ts';
 import { Watch } from './watch.ts';

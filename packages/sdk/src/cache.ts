@@ -2,11 +2,13 @@
  * An in-memory copy of some keys that stays up to date. Reads need no request. If the cache was disconnected for so long that the
  * missed changes are compacted away, it reads all keys again and reports the differences.
  */
+
+import { atAbort, type Cancellable } from './cancellation.ts';
 import { ClosedError, CompactedError, mayPass, SynodError } from './errors.ts';
 import type { Keys } from './key-selection.ts';
 import { pages } from './keys.ts';
 import { notify } from './listeners.ts';
-import { atAbort, type Cancellable, type Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
 import type { StoredValue } from './stored-value.ts';
 import { type Change, Watch } from './watch.ts';
 

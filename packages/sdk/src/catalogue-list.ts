@@ -7,8 +7,9 @@ import {
   type ListedInstance,
 } from '@synod/client/service-records.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { atAbort, type Cancellable } from './cancellation.ts';
 import { mayPass, SynodError } from './errors.ts';
-import { atAbort, type Cancellable, type Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
 
 const RETRY_MS = 1_000;
 /** A member may be upgraded, or the client may move to a newer one. */

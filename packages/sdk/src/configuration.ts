@@ -6,11 +6,12 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { toJson } from './argument-checks.ts';
 import { Cache } from './cache.ts';
+import type { Cancellable } from './cancellation.ts';
 import { InvalidError, SynodError } from './errors.ts';
 import { history } from './history.ts';
 import { notify } from './listeners.ts';
 import { op } from './operations.ts';
-import type { Cancellable, Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
 import type { StoredValue } from './stored-value.ts';
 import { type Condition, transact, when } from './transaction.ts';
 

@@ -5,9 +5,9 @@ import type { TlsOptions } from '@synod/client/dial.ts';
 import { type Endpoint, parseEndpoint } from '@synod/client/endpoint.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { checkMilliseconds, checkOptions, type OptionNames } from './argument-checks.ts';
+import type { Cancellable } from './cancellation.ts';
 import type { ConnectionEvent } from './connection-events.ts';
 import { InvalidError } from './errors.ts';
-import type { Cancellable } from './requests.ts';
 
 /** What `connect()` takes beside endpoints. */
 export interface ConnectOptions extends Cancellable {

@@ -1,7 +1,8 @@
 /** Waits for a cluster that is not up yet, and tells the application of its connection. */
 import { RPC } from '@synod/client/rpc.ts';
+import { atAbort, type Cancellable, firstOf } from './cancellation.ts';
 import { mayPass, type SynodError } from './errors.ts';
-import { atAbort, type Cancellable, firstOf, type Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
 
 /** What `onConnection` of `connect()` is told. A change to another member is a `lost` and a `connected`. */
 export type ConnectionEvent =

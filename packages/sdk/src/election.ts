@@ -2,10 +2,11 @@
 import { leaders as observe } from '@synod/client/leader-observer.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { firstCreated } from '@synod/client/turn.ts';
+import { atAbort, type Cancellable } from './cancellation.ts';
 import { ClosedError, LeaseLostError, LockNotAcquiredError, mayPass } from './errors.ts';
 import { ownPrefix } from './key-selection.ts';
 import type { Lock, LockOptions, Locks } from './lock.ts';
-import { atAbort, type Cancellable, errorOf, type Requests } from './requests.ts';
+import { errorOf, type Requests } from './requests.ts';
 import { StoredValue } from './stored-value.ts';
 import { toWire } from './text.ts';
 

@@ -1,8 +1,9 @@
 /** The changes of some keys from the last compaction to now. */
 import { RPC } from '@synod/client/rpc.ts';
+import type { Cancellable } from './cancellation.ts';
 import { CompactedError } from './errors.ts';
 import { type Keys, selectionOf } from './key-selection.ts';
-import type { Cancellable, Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
 import type { Data } from './text.ts';
 import { type Change, Watch } from './watch.ts';
 

@@ -1,6 +1,7 @@
 /** `import { connect } from 'synod'`: the client library. Speaks etcd's v3 API, so it works with Synod and with etcd. */
 export type { BarrierOptions, Passage } from './barrier.ts';
 export type { Cache } from './cache.ts';
+export type { Cancellable } from './cancellation.ts';
 export type { Configuration, SettingsChange } from './configuration.ts';
 export { connect } from './connect.ts';
 export type { ConnectOptions } from './connect-options.ts';
@@ -41,7 +42,7 @@ export type { QueueOptions } from './queue-calls.ts';
 export type { JobError, JobState, QueueJob } from './queue-job.ts';
 export type { FailOptions, QueueMessage, ReceiveOptions } from './queue-message.ts';
 export type { QueueHandler, QueueWorker, WorkOptions } from './queue-worker.ts';
-export type { CallEvent, Cancellable } from './requests.ts';
+export type { CallEvent } from './requests.ts';
 export type { Job, Run, Schedule, ScheduleClock, ScheduleOptions } from './schedule.ts';
 export type { RunRecord, RunsOptions } from './schedule-runs.ts';
 export type { Instance, Registration, RegistrationOptions, Service } from './services.ts';

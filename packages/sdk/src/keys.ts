@@ -1,6 +1,7 @@
 /** Reads and writes of single keys, and lists fetched page by page. */
 import type { RangeRequest } from '@synod/client/etcd-messages.ts';
 import { RPC } from '@synod/client/rpc.ts';
+import type { Cancellable } from './cancellation.ts';
 import { type Keys, keyOf, rangeOf } from './key-selection.ts';
 import {
   type DeleteOptions,
@@ -11,7 +12,7 @@ import {
   type PutResult,
   putRequest,
 } from './operations.ts';
-import type { Cancellable, Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
 import { StoredValue } from './stored-value.ts';
 import type { Data } from './text.ts';
 

@@ -9,8 +9,9 @@ import { RPC } from '@synod/client/rpc.ts';
 import { leaseId } from '@synod/coordination/state/values.ts';
 import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { OptionNames } from './argument-checks.ts';
+import type { Cancellable } from './cancellation.ts';
 import { asHarmless, ClosedError, InvalidError, LeaseLostError, SynodError } from './errors.ts';
-import { type Cancellable, errorOf, type Requests } from './requests.ts';
+import { errorOf, type Requests } from './requests.ts';
 
 /** How long a lease outlives its process. */
 export interface LeaseOptions extends Cancellable {

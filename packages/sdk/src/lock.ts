@@ -18,10 +18,11 @@ import {
 import { leaseId } from '@synod/coordination/state/values.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { checkOptions, type OptionNames } from './argument-checks.ts';
+import { atAbort, orAborted } from './cancellation.ts';
 import { ClosedError, InvalidError, LeaseLostError, LockNotAcquiredError, SynodError } from './errors.ts';
 import { ownPrefix } from './key-selection.ts';
 import type { Lease, LeaseKeeper, LeaseOptions } from './lease.ts';
-import { atAbort, errorOf, orAborted, type Requests, untilKnown } from './requests.ts';
+import { errorOf, type Requests, untilKnown } from './requests.ts';
 import { Holding } from './shutdown.ts';
 import { type Data, toText, toWire } from './text.ts';
 import { type Condition, when } from './transaction.ts';

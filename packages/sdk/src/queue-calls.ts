@@ -10,9 +10,10 @@ import {
 } from '@synod/client/queue-messages.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { checkChoice, checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
+import { type Cancellable, orAborted } from './cancellation.ts';
 import { InvalidError, TimeoutError, UnreachableError } from './errors.ts';
 import { QueueBursts } from './queue-bursts.ts';
-import { type Cancellable, orAborted, type Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
 
 /** Settings of a queue. Those that are given replace the settings of an existing queue. */
 export interface QueueOptions {

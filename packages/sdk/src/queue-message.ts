@@ -1,11 +1,11 @@
 /** Messages that were received, and the ways to end the work on one. */
 import { ALL_ATTRIBUTES, type AnsweredMessage } from '@synod/client/queue-messages.ts';
 import { checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
+import type { Cancellable } from './cancellation.ts';
 import { ExhaustedError, InvalidError, LeaseLostError } from './errors.ts';
 import { op } from './operations.ts';
 import { isRefusal, type QueueCalls, VISIBILITY_SECONDS_MAX } from './queue-calls.ts';
 import { errorsOf, type JobError, storyIn, textOfError } from './queue-job.ts';
-import type { Cancellable } from './requests.ts';
 import { type Operations, type Transaction, type TransactionResult, transact } from './transaction.ts';
 
 /** What `queue.receive()` takes. */

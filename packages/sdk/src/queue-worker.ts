@@ -1,5 +1,6 @@
 /** Receives messages and runs a handler for each, with a limit on concurrency, heartbeats, retries and a clean stop. */
 import { checkOptions, checkWhole, type OptionNames } from './argument-checks.ts';
+import { atAbort, type Cancellable, orAborted } from './cancellation.ts';
 import { ClosedError, ExhaustedError, InvalidError, TooLargeError } from './errors.ts';
 import { notify } from './listeners.ts';
 import type { QueueCalls } from './queue-calls.ts';
@@ -12,7 +13,6 @@ import {
   receiveMessages,
   WAIT_SECONDS_MAX,
 } from './queue-message.ts';
-import { atAbort, type Cancellable, orAborted } from './requests.ts';
 
 /**
  * The message is deleted if this returns, and retried if it throws. A job with an `id` keeps what it returns. The signal fires

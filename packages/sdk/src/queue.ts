@@ -1,6 +1,7 @@
 /** A durable work queue. Clients of Amazon SQS see the same queue under the same name. */
 import { type AnsweredJob, type AnsweredMessage, hasEnded, sendInput } from '@synod/client/queue-messages.ts';
 import { checkOptions, checkWhole, type OptionNames } from './argument-checks.ts';
+import type { Cancellable } from './cancellation.ts';
 import { InvalidError, JobFailedError, mayPass, OutcomeUnknownError } from './errors.ts';
 import { isRefusal, messageBody, QueueCalls, type QueueOptions } from './queue-calls.ts';
 import { checkJobId, errorsOf, type JobError, jobOf, type QueueJob, storyIn } from './queue-job.ts';
@@ -11,7 +12,7 @@ import {
   WAIT_SECONDS_MAX,
 } from './queue-message.ts';
 import type { QueueHandler, QueueWorker, WorkOptions } from './queue-worker.ts';
-import { type Cancellable, type Requests, wasSent } from './requests.ts';
+import { type Requests, wasSent } from './requests.ts';
 
 /** What `queue.send()` takes. */
 export interface SendOptions extends Cancellable {

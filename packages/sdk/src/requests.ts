@@ -2,6 +2,7 @@
  * Sends the calls of the whole SDK. Cancels them when their signal fires, converts failures into the SDK's errors, and reports
  * each call on the diagnostics channel `tracing:synod.call`, for instance to OpenTelemetry.
  */
+
 import { type TracingChannel, tracingChannel } from 'node:diagnostics_channel';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { type EtcdCallOptions, EtcdClient } from '@synod/client/etcd-client.ts';
@@ -10,6 +11,7 @@ import type { PartialMessage } from '@synod/client/protobuf/message-type.ts';
 import type { Rpc } from '@synod/client/rpc.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { type Cancellable, orAborted } from './cancellation.ts';
 import {
   AccessDeniedError,
   ClosedError,
@@ -23,11 +25,6 @@ import {
   TooLargeError,
   UnreachableError,
 } from './errors.ts';
-
-export interface Cancellable {
-  /** Cancels the call, which then rejects with the signal's reason. A cancelled write may still take effect. */
-  readonly signal?: AbortSignal | undefined;
-}
 
 /** The message that subscribers of `tracing:synod.call` receive. */
 export interface CallEvent {
@@ -209,37 +206,6 @@ export async function untilKnown<Result>(
 /** Whether any attempt of the call that failed with this error may have reached a member. If not, it has had no effect. */
 export function wasSent(error: unknown): boolean {
   return error instanceof SynodError && error.cause instanceof CallFailure && !error.cause.isUnsent;
-}
-
-/** Rejects with the signal's reason as soon as it fires, even while the wire client looks for a member. */
-export function orAborted<Result>(work: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
-  if (signal === undefined) return work;
-  return new Promise((resolve, reject) => {
-    const forget = atAbort([signal], () => reject(signal.reason));
-    work.then(resolve, reject).finally(forget);
-  });
-}
-
-/** Calls the listener once, when the first of the signals fires, or now if one has fired. @returns a function that removes it */
-export function atAbort(signals: readonly (AbortSignal | undefined)[], listener: () => void): () => void {
-  const given = signals.filter((signal) => signal !== undefined);
-  const forget = (): void => {
-    for (const signal of given) signal.removeEventListener('abort', once);
-  };
-  const once = (): void => {
-    forget();
-    listener();
-  };
-  for (const signal of given) signal.addEventListener('abort', once);
-  if (given.some(({ aborted }) => aborted)) once();
-  return forget;
-}
-
-/** Fires with the first of two signals, and then leaves no listener on the other. One of them must fire in the end. */
-export function firstOf(one: AbortSignal, other: AbortSignal): AbortSignal {
-  const first = new AbortController();
-  atAbort([one, other], () => first.abort(one.aborted ? one.reason : other.reason));
-  return first.signal;
 }
 
 const ACCESS_TEXT = /user name is empty|authentication failed|invalid auth token/;

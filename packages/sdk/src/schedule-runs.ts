@@ -1,10 +1,11 @@
 /** Reads the runs of a schedule and asks for one more. Any process can do both, also one that does not run the schedule. */
 import { isAskedFor, runRequest, type StoredRun, stateOfRun } from '@synod/client/schedule-keys.ts';
+import type { Cancellable } from './cancellation.ts';
 import { InvalidError, OutcomeUnknownError } from './errors.ts';
 import { ownPrefix } from './key-selection.ts';
 import { list, pages, remove } from './keys.ts';
 import { op } from './operations.ts';
-import type { Cancellable, Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
 import type { StoredValue } from './stored-value.ts';
 import { transact, when } from './transaction.ts';
 

@@ -21,13 +21,14 @@ import {
   type OptionNames,
 } from './argument-checks.ts';
 import { Cache } from './cache.ts';
+import { atAbort, type Cancellable } from './cancellation.ts';
 import { asHarmless, ClosedError, InvalidError, mayPass, OutcomeUnknownError, SynodError } from './errors.ts';
 import { ownPrefix } from './key-selection.ts';
 import { put } from './keys.ts';
 import type { Lease, LeaseKeeper } from './lease.ts';
 import { notify, Warnings } from './listeners.ts';
 import { op } from './operations.ts';
-import { atAbort, type Cancellable, type Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
 import {
   askForRun,
   forgetOldRuns,

@@ -8,13 +8,14 @@ import { randomInt } from 'node:crypto';
 import { readServiceRecord } from '@synod/client/service-records.ts';
 import { checkMilliseconds, checkOptions, type OptionNames } from './argument-checks.ts';
 import { Cache } from './cache.ts';
+import { atAbort, type Cancellable, firstOf, orAborted } from './cancellation.ts';
 import { CatalogueList } from './catalogue-list.ts';
 import { asHarmless, ClosedError, InvalidError, mayPass, SynodError } from './errors.ts';
 import { ownPrefix } from './key-selection.ts';
 import { put } from './keys.ts';
 import type { Lease, LeaseKeeper, LeaseOptions } from './lease.ts';
 import { notify, Warnings } from './listeners.ts';
-import { atAbort, type Cancellable, firstOf, orAborted, type Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
 import { Watch } from './watch.ts';
 
 /** How clients reach one instance of a service. */

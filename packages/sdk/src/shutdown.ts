@@ -4,8 +4,9 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { atAbort } from './cancellation.ts';
 import type { Lease, LeaseKeeper } from './lease.ts';
-import { atAbort, type Requests, type Stoppable } from './requests.ts';
+import type { Requests, Stoppable } from './requests.ts';
 
 /** What `close()` takes. */
 export interface CloseOptions {

@@ -7,10 +7,11 @@ import {
   topicInput,
 } from '@synod/client/topic-messages.ts';
 import { checkChoice, checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
+import type { Cancellable } from './cancellation.ts';
 import { InvalidError, mayPass, OutcomeUnknownError } from './errors.ts';
 import type { Queue } from './queue.ts';
 import { isRefusal, messageBody, QueueCalls } from './queue-calls.ts';
-import { type Cancellable, type Requests, wasSent } from './requests.ts';
+import { type Requests, wasSent } from './requests.ts';
 
 /** What `synod.topic()` takes. */
 export interface TopicOptions {

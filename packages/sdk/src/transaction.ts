@@ -4,10 +4,11 @@ import type { Compare } from '@synod/client/etcd-messages.ts';
 import type { PartialMessage } from '@synod/client/protobuf/message-type.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { checkChoice, checkOptions } from './argument-checks.ts';
+import type { Cancellable } from './cancellation.ts';
 import { InvalidError } from './errors.ts';
 import { type Keys, selectionOf } from './key-selection.ts';
 import type { Operation } from './operations.ts';
-import type { Cancellable, Requests } from './requests.ts';
+import type { Requests } from './requests.ts';
 import { type Data, toWire } from './text.ts';
 
 /** Created by `when`. */

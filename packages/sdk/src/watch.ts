@@ -8,10 +8,11 @@ import { RPC } from '@synod/client/rpc.ts';
 import { ResumingWatcher } from '@synod/client/watcher.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { checkOptions, type OptionNames } from './argument-checks.ts';
+import type { Cancellable } from './cancellation.ts';
 import { AccessDeniedError, ClosedError, CompactedError, InvalidError, SynodError } from './errors.ts';
 import { type Keys, selectionOf } from './key-selection.ts';
 import { entryOf } from './operations.ts';
-import { type Cancellable, errorOf, type Requests } from './requests.ts';
+import { errorOf, type Requests } from './requests.ts';
 import { StoredValue } from './stored-value.ts';
 import { type Data, toText } from './text.ts';
 

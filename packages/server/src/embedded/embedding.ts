@@ -3,10 +3,10 @@
 import { readFileSync } from 'node:fs';
 import type { CloseOptions, Synod } from '@synod/sdk';
 import { checkMilliseconds, checkOptions, type OptionNames } from '@synod/sdk/argument-checks.ts';
+import type { Cancellable } from '@synod/sdk/cancellation.ts';
 import { connectTo } from '@synod/sdk/connect.ts';
 import { checkPrefix, TIMEOUT_MS } from '@synod/sdk/connect-options.ts';
 import { SynodError } from '@synod/sdk/errors.ts';
-import type { Cancellable } from '@synod/sdk/requests.ts';
 import type { Log, LogFacts } from '../base/log/log.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
 import { hasIdentityFile } from '../member/identity-file.ts';

@@ -3,8 +3,8 @@
  * through the same SDK as over the network, but without a socket.
  */
 
+import { orAborted } from '@synod/sdk/cancellation.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
-import { orAborted } from '@synod/sdk/requests.ts';
 import { readUrl } from '../base/flags/urls.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
 import type { MemberConfig } from '../host/member-config.ts';

@@ -14,7 +14,8 @@ import { ConfigFailure } from '../base/flags/config-problem.ts';
 import type { Log } from '../base/log/log.ts';
 import { type FounderRegistration, Registry } from '../engine/discovery/registry.ts';
 import type { DiscoveryConfig, MemberConfig } from '../host/member-config.ts';
-import { type FoundedCluster, foundedCluster } from './config/initial-cluster.ts';
+import { foundedCluster } from './config/initial-cluster.ts';
+import type { FoundedCluster } from './founding-ids.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 

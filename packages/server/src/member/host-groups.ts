@@ -13,9 +13,10 @@ import type { MemberGroups } from '../engine/groups/member-groups.ts';
 import { STATE_FILE } from '../engine/storage/lmdb-backend.ts';
 import type { PeerTransport } from '../engine/transport/peer-transport.ts';
 import { Damage } from './damage.ts';
-import { memberObserver, replicaObserver } from './events.ts';
+import { memberObserver } from './events.ts';
 import { openGroupReplica, type ReplicaOwner } from './open-member-replica.ts';
 import type { PeerBook } from './peer-book.ts';
+import { replicaObserver } from './replica-log.ts';
 import { openBackend } from './storage.ts';
 
 /** Its timeout is the election timeout. */

@@ -1,21 +1,26 @@
 /** How a new member learns its identity: it asks the members of the cluster that it was added to. */
 import { setTimeout as delay } from 'node:timers/promises';
+import type { ProtocolName } from '@synod/consensus';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
+import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { Log } from '../base/log/log.ts';
 import { askCluster } from '../engine/transport/ask-cluster.ts';
 import type { ClusterFacts, ListedMember } from '../engine/transport/cluster-question.ts';
 import type { PeerAddress } from '../engine/transport/dial-peer.ts';
-import type { MemberConfig } from '../host/member-config.ts';
 import type { MemberIdentity } from './identity-file.ts';
-import { JOIN_PACES, type JoinPaces } from './limits.ts';
+import { JOIN_PACES, type JoinPaces } from './join-limits.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 
-type JoinConfig = Pick<
-  MemberConfig,
-  'name' | 'founders' | 'advertisePeerUrls' | 'peerTls' | 'protocol' | 'dataDirectory'
-> &
-  Pick<PeerAddress, 'tenant'>;
+export interface JoinConfig extends Pick<PeerAddress, 'tenant'> {
+  readonly name: string;
+  /** The members that the flags or options name, this one included. */
+  readonly founders: readonly ListedMember[];
+  readonly advertisePeerUrls: readonly string[];
+  readonly peerTls?: TlsConfig;
+  readonly protocol: ProtocolName;
+  readonly dataDirectory: string;
+}
 
 /** The answers of one round. */
 interface Round {

@@ -7,7 +7,7 @@ import type { MemberConfig } from '../host/member-config.ts';
 import { Superseded } from './damage.ts';
 import { type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
 import { askAll } from './join-cluster.ts';
-import { JOIN_PACES, type JoinPaces } from './limits.ts';
+import { JOIN_PACES, type JoinPaces } from './join-limits.ts';
 import { ConfigurationFault, StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
 import { journalFiles } from './taken-part.ts';

@@ -7,7 +7,7 @@ import type { Host } from '../host/host.ts';
 import { Superseded } from './damage.ts';
 import type { MemberIdentity } from './identity-file.ts';
 import { askAll } from './join-cluster.ts';
-import { JOIN_PACES } from './limits.ts';
+import { JOIN_PACES } from './join-limits.ts';
 import type { ObserverStart } from './observer-identity.ts';
 import type { PeerBook } from './peer-book.ts';
 

@@ -10,7 +10,7 @@ import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import type { ListedMember } from '../engine/transport/cluster-question.ts';
 import type { PeerStanding } from '../engine/transport/handshake.ts';
 import { decodeIntroduction } from '../engine/transport/introduction.ts';
-import { INTRODUCED_PEERS_MAX } from './limits.ts';
+import { INTRODUCED_PEERS_MAX } from './join-limits.ts';
 
 /** An observer's URLs as `FeedPeer.address`. */
 export function feedAddressOf(urls: readonly string[]): string {

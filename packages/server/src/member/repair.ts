@@ -18,7 +18,7 @@ import { TRANSPORT_TIMING } from '../engine/transport/limits.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { Damage } from './damage.ts';
 import { type MemberIdentity, readIdentityFile } from './identity-file.ts';
-import { JOIN_PACES, type JoinPaces } from './limits.ts';
+import { JOIN_PACES, type JoinPaces } from './join-limits.ts';
 import { newObserver } from './observer-identity.ts';
 import { beginReplacement } from './replace-identity.ts';
 import { StartFailure } from './start-failure.ts';

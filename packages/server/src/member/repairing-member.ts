@@ -6,7 +6,7 @@ import type { ListedMember } from '../engine/transport/cluster-question.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { Damage, Superseded } from './damage.ts';
 import type { MemberIdentity } from './identity-file.ts';
-import { JOIN_PACES } from './limits.ts';
+import { JOIN_PACES } from './join-limits.ts';
 import type { RepairParts } from './repair.ts';
 import type { MemberTuning, RunningMember } from './running-member.ts';
 

@@ -37,7 +37,7 @@ import { LOCK_FILE, PROCESS_ID_FILE } from '../engine/storage/node-disk-lock.ts'
 import { otherDisksIn } from '../engine/storage/other-disks.ts';
 import type { BackupFile } from '../services/backup/backup-file.ts';
 import { BackupProblem } from '../services/backup/backup-problem.ts';
-import type { FoundedCluster } from './config/initial-cluster.ts';
+import type { FoundedCluster } from './founding-ids.ts';
 import { writeIdentityFile } from './identity-file.ts';
 import { type MemberStorage, openStorage } from './storage.ts';
 

@@ -7,7 +7,7 @@ import type { ConnectionRefusal } from '../base/log/refusal-log.ts';
 import type { RunningCapability } from '../host/contract/capability.ts';
 import type { Host } from '../host/host.ts';
 import type { DiscoveryPaces } from './discover-founders.ts';
-import type { JoinPaces } from './limits.ts';
+import type { JoinPaces } from './join-limits.ts';
 
 export interface RunningMember {
   /** The ports for clients and for peers, in the order of the configuration; 0 for a Unix socket. */

@@ -62,6 +62,7 @@ import type { ManagingSurroundings } from '../services/namespaces/namespace-surr
 import { Namespaces } from '../services/namespaces/namespaces.ts';
 import { serveUndo } from '../services/undo/serve-undo.ts';
 import { watchAssertions } from './assertion-watch.ts';
+import { cannotListen } from './cannot-listen.ts';
 import { connectMetrics } from './connect-metrics.ts';
 import { Damage } from './damage.ts';
 import { memberObserver } from './events.ts';
@@ -81,7 +82,6 @@ import { ReleaseTrial } from './release-trial.ts';
 import type { MemberTuning } from './running-member.ts';
 import { StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
-import { cannotListen } from './take-places.ts';
 import type { WorkerPool } from './workers/worker-pool.ts';
 
 export interface ServingMemberParts {

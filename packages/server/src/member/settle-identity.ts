@@ -1,32 +1,23 @@
 /** Decides the identity of a starting member: from its data directory, by founding a cluster, or by joining one. */
 
 import type { Log } from '../base/log/log.ts';
-import type { PeerAddress } from '../engine/transport/dial-peer.ts';
-import type { MemberConfig } from '../host/member-config.ts';
-import type { DiscoveryOptions, discoverFounders } from './discover-founders.ts';
 import { type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
-import type { JoinPaces } from './limits.ts';
+import type { JoinConfig } from './join-cluster.ts';
+import type { JoinPaces } from './join-limits.ts';
 import { ConfigurationFault } from './start-failure.ts';
 import { hasTakenPart, journalFiles, type ReadableStorage, removeJournal } from './taken-part.ts';
 
-export type IdentityConfig = Pick<
-  MemberConfig,
-  | 'name'
-  | 'dataDirectory'
-  | 'protocol'
-  | 'memberId'
-  | 'clusterId'
-  | 'founders'
-  | 'advertisePeerUrls'
-  | 'initialClusterState'
-  | 'discovery'
-  | 'peerTls'
-> &
-  Pick<PeerAddress, 'tenant'>;
+export interface IdentityConfig extends JoinConfig {
+  /** Both are derived from `founders`. */
+  readonly memberId: string;
+  readonly clusterId: string;
+  readonly initialClusterState: 'new' | 'existing';
+}
 
 export interface SettleOptions {
   readonly joinPaces?: JoinPaces | undefined;
-  readonly discovery?: DiscoveryOptions | undefined;
+  /** Asks a discovery service for the founders. */
+  readonly discover?: (() => Promise<MemberIdentity>) | undefined;
 }
 
 /**
@@ -47,8 +38,8 @@ export async function settleIdentity(
     throw new ConfigurationFault(
       `${dataDirectory} has the data of an observer, and an observer cannot become a member. Start it with --observe, or give an empty --data-dir.`,
     );
-  if (isMeant(known, config)) {
-    if (config.discovery !== undefined)
+  if (isMeant(known, config, options)) {
+    if (options.discover !== undefined)
       log.info('discovery token is ignored since this member has data', { 'data-dir': dataDirectory });
     return known;
   }
@@ -67,12 +58,13 @@ export async function settleIdentity(
 function isMeant(
   { memberId, clusterId, founders, acquaintances }: MemberIdentity,
   config: IdentityConfig,
+  { discover }: SettleOptions,
 ): boolean {
   if (config.founders.length === 0) return true;
   const isFounder = founders.some(({ id }) => id === memberId);
   if (isFounder)
     // With discovery, the flags do not name the other founders, so the cluster's id may differ.
-    return memberId === config.memberId && (clusterId === config.clusterId || config.discovery !== undefined);
+    return memberId === config.memberId && (clusterId === config.clusterId || discover !== undefined);
   const { peerUrls = [] } = acquaintances.find(({ id }) => id === memberId) ?? {};
   return config.initialClusterState === 'existing' && peerUrls.join() === config.advertisePeerUrls.join();
 }
@@ -85,24 +77,16 @@ async function identityByFlags(
   config: IdentityConfig,
   { disk }: ReadableStorage,
   log: Log,
-  { joinPaces, discovery }: SettleOptions,
+  { joinPaces, discover }: SettleOptions,
 ): Promise<MemberIdentity> {
   const hasJournal = journalFiles(disk).length > 0;
   if (hasJournal) return foundersIdentity(config);
   const identity =
     config.initialClusterState === 'existing'
       ? await (await import('./join-cluster.ts')).joinCluster(config, log, joinPaces)
-      : config.discovery === undefined
-        ? foundersIdentity(config)
-        : await discovered(config, config.discovery, log, discovery);
+      : ((await discover?.()) ?? foundersIdentity(config));
   writeIdentityFile(config.dataDirectory, identity);
   return identity;
-}
-
-/** Loaded only here, because discovery needs a whole client, which no other start uses. */
-async function discovered(...question: Parameters<typeof discoverFounders>): Promise<MemberIdentity> {
-  const { discoverFounders: discover } = await import('./discover-founders.ts');
-  return discover(...question);
 }
 
 /** Adds the identity file to a directory of an early release, after the journal has confirmed the flags. */

@@ -10,11 +10,13 @@ import type { MemberConfig } from '../host/member-config.ts';
 import { AssembledMember } from './assembled-member.ts';
 import type { FeatureGates } from './config/feature-gates.ts';
 import { refuseOutdated } from './damage.ts';
+import type { DiscoveryOptions } from './discover-founders.ts';
 import { hasIdentityFile } from './identity-file.ts';
 import { loadProtocols } from './load-protocols.ts';
 import { auditOutput } from './open-audit.ts';
 import { type MemberLife, type RepairHistory, RepairingMember } from './repairing-member.ts';
 import type { MemberTuning, RunningMember } from './running-member.ts';
+import type { SettleOptions } from './settle-identity.ts';
 import { settleIdentity } from './settle-identity.ts';
 import { ConfigurationFault } from './start-failure.ts';
 import { openStorage } from './storage.ts';
@@ -88,7 +90,7 @@ async function startLife(
         )
       : await settleIdentity(config, storage, log, {
           joinPaces: tuning.joinPaces,
-          discovery: { paces: tuning.discoveryPaces, signal: tuning.stopping },
+          discover: discoveryOf(config, log, { paces: tuning.discoveryPaces, signal: tuning.stopping }),
         });
     metrics = new MemberMetrics(
       { memberId: identity.memberId, features: featuresOf(config) },
@@ -134,4 +136,13 @@ async function makeCertificates({ clientTls, peerTls }: MemberConfig, log: Log):
     if (ensureCertificate(tls, Date.now()))
       log.warn('automatically generate certificates', { 'cert-file': tls.own.certificateFile });
   }
+}
+
+/** Loaded only when it is used, because discovery needs a whole client. */
+function discoveryOf(config: MemberConfig, log: Log, options: DiscoveryOptions): SettleOptions['discover'] {
+  const { discovery } = config;
+  return (
+    discovery &&
+    (async () => (await import('./discover-founders.ts')).discoverFounders(config, discovery, log, options))
+  );
 }

@@ -5,10 +5,9 @@
 import { createServer, type Server } from 'node:net';
 import { openPort } from '@synod/network/sockets/open-port.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
-import { addressOf, portOf, socketPathOf } from '@synod/network/sockets/socket-url.ts';
-import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
+import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { StartFailure } from './start-failure.ts';
+import { cannotListen } from './cannot-listen.ts';
 import { type TakenDirectories, takeDirectories } from './taken-directories.ts';
 
 type Places = Pick<
@@ -74,20 +73,4 @@ export async function listening(
   attempt: Promise<void>,
 ): Promise<void> {
   await attempt.catch((error) => cannotListen(whom, urls, error));
-}
-
-export function cannotListen(whom: string, urls: readonly string[], error: unknown): never {
-  if (error instanceof CertificateFailure) throw error;
-  const { code, message, port } = error as NodeJS.ErrnoException & { port?: number };
-  const failed = urls.filter((url) => socketPathOf(url) === undefined && portOf(url) === port);
-  const where = (failed.length > 0 ? failed : urls).join(', ');
-  if (code === 'EADDRINUSE')
-    throw new StartFailure(
-      `the address for ${whom} is taken (${where}). Stop what listens there, or choose another.`,
-    );
-  if (code === 'EADDRNOTAVAIL')
-    throw new StartFailure(
-      `cannot listen for ${whom} on ${where}: this machine has no such address. Give one that it has.`,
-    );
-  throw new StartFailure(`cannot listen for ${whom} on ${where}: ${message}`);
 }

@@ -23,7 +23,7 @@ import {
 } from '@synod/consensus';
 import type { MemberFailure } from '@synod/coordination/members/member-commands.ts';
 import type { Reachable } from '@synod/coordination/service/quorum-care.ts';
-import { type Cancellable, orAborted } from '@synod/sdk/requests.ts';
+import { type Cancellable, orAborted } from '@synod/sdk/cancellation.ts';
 import type { Log } from '../base/log/log.ts';
 import { livesInLog } from '../member/awaiting-state.ts';
 import { findMissingEntry } from '../member/damage.ts';

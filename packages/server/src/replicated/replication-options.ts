@@ -18,7 +18,7 @@ import type { Log } from '../base/log/log.ts';
 import { checkDirectory, checkPeers } from '../embedded/peers-option.ts';
 import { groupDirectory, isGroupName } from '../engine/groups/group-directory.ts';
 import type { ListedMember } from '../engine/transport/cluster-question.ts';
-import { type FoundedCluster, foundedCluster } from '../member/config/initial-cluster.ts';
+import { type FoundedCluster, foundedFrom } from '../member/founding-ids.ts';
 import type { MemberIdentity } from '../member/identity-file.ts';
 import { type IdentityConfig, settleIdentity } from '../member/settle-identity.ts';
 import { libraryLog, type ReplicationLogger } from './library-log.ts';
@@ -155,13 +155,14 @@ export function foundedBy(
   }: Pick<IdentityConfig, 'name' | 'tenant'> & { readonly founders: readonly Omit<ListedMember, 'id'>[] },
   backupDigest?: string,
 ): FoundedCluster {
-  const text = founders.map((founder) => `${founder.name}=${founder.peerUrls}`).join();
-  return foundedCluster({
+  const urlsByName = new Map(
+    founders.map((founder) => [founder.name, founder.peerUrls.map((url) => readUrl(url.trim()) as string)]),
+  );
+  return foundedFrom(
+    urlsByName,
     name,
-    token: [TOKEN, tenant, backupDigest].filter((part) => part !== undefined).join(' '),
-    initialCluster: { text, origin: '`peers`' },
-    advertisePeerUrls: undefined,
-  });
+    [TOKEN, tenant, backupDigest].filter((part) => part !== undefined).join(' '),
+  );
 }
 
 /** @returns the absolute path @throws InvalidError */

@@ -14,8 +14,8 @@ import { TENANT_PREFACE } from '../engine/transport/dial-peer.ts';
 import { peerPorts } from '../engine/transport/incoming-links.ts';
 import { TRANSPORT_TIMING } from '../engine/transport/limits.ts';
 import type { PeerTransport } from '../engine/transport/peer-transport.ts';
+import { cannotListen } from '../member/cannot-listen.ts';
 import { StartFailure } from '../member/start-failure.ts';
-import { cannotListen } from '../member/take-places.ts';
 import { GROUP_NAME_LENGTH_MAX, type ReplicationConfig } from './replication-options.ts';
 
 /** A group's share of a port. */

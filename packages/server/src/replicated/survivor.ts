@@ -29,7 +29,7 @@ import type { ListedMember } from '../engine/transport/cluster-question.ts';
 import { findMissingEntry } from '../member/damage.ts';
 import type { MemberIdentity } from '../member/identity-file.ts';
 import { askAll } from '../member/join-cluster.ts';
-import { JOIN_PACES } from '../member/limits.ts';
+import { JOIN_PACES } from '../member/join-limits.ts';
 import { StartFailure } from '../member/start-failure.ts';
 import { hasRecords } from '../member/taken-part.ts';
 import { decodeBody } from './machine/entries.ts';

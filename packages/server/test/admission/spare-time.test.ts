@@ -1,8 +1,7 @@
 /** What bulk work gets of a thread's time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BULK_SHARE, BULK_TURN_MS, TURN_MS } from '../../src/base/admission/limits.ts';
-import { SpareTime } from '../../src/base/admission/spare-time.ts';
+import { BULK_SHARE, BULK_TURN_MS, SpareTime, TURN_MS } from '../../src/base/admission/spare-time.ts';
 
 const SPAN_MS = 10_000;
 const STEP_MS = 0.5;

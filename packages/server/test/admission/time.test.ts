@@ -11,8 +11,8 @@ import {
   NEWEST_FIRST_MS,
   PERIOD_MS,
   TRANSFER_BYTES_A_MS,
-  TURN_MS,
 } from '../../src/base/admission/limits.ts';
+import { TURN_MS } from '../../src/base/admission/spare-time.ts';
 import { longRead } from '../../src/host/long-read.ts';
 import { KINDS, SteppedAdmission } from './stepped-admission.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { foundedClusterId, founderId } from '../../src/member/config/initial-cluster.ts';
+import { foundedClusterId, founderId } from '../../src/member/founding-ids.ts';
 import { accepted, refused } from './read.ts';
 
 const THREE = 'm1=http://127.0.0.1:2380,m2=http://127.0.0.1:2390,m3=http://127.0.0.1:2400';

@@ -5,9 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { DiskFloor } from '../../src/base/disk/disk-floor.ts';
-import { MIB, TOLD_LIFE_MS } from '../../src/base/disk/limits.ts';
+import { TOLD_LIFE_MS } from '../../src/base/disk/limits.ts';
 import { RESERVE_FILE, ReserveFile, releaseReserveIfFull } from '../../src/base/disk/reserve-file.ts';
 import { StoreShrinker } from '../../src/base/disk/store-shrinker.ts';
+import { MIB } from '../../src/base/disk/volume-limits.ts';
 import { floorOf } from '../../src/base/disk/volume-space.ts';
 import { diskFindings } from '../../src/member/member-disk.ts';
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { until } from '@synod/network/test/until.ts';
-import { MIB } from '../../src/base/disk/limits.ts';
+import { MIB } from '../../src/base/disk/volume-limits.ts';
 import { GroupDisk } from '../../src/engine/groups/group-disk.ts';
 import type { Host } from '../../src/host/host.ts';
 import { DoorClient } from '../capabilities/files/door-client.ts';

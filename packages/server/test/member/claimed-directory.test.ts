@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
-import { foundedClusterId, founderId } from '../../src/member/config/initial-cluster.ts';
+import { foundedClusterId, founderId } from '../../src/member/founding-ids.ts';
 import { StartFailure } from '../../src/member/start-failure.ts';
 import { startMember } from '../../src/member/start-member.ts';
 import { EtcdClient } from './etcd-client.ts';

@@ -10,7 +10,7 @@ import { Relay } from '@synod/network/test/relay.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
-import { foundedClusterId, founderId } from '../../src/member/config/initial-cluster.ts';
+import { foundedClusterId, founderId } from '../../src/member/founding-ids.ts';
 import type { RunningMember } from '../../src/member/running-member.ts';
 import { StartFailure } from '../../src/member/start-failure.ts';
 import { startMember } from '../../src/member/start-member.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memberId } from '@synod/consensus';
 import { createMachine, MemoryBackend } from '@synod/coordination';
-import { INTRODUCED_PEERS_MAX } from '../../src/member/limits.ts';
+import { INTRODUCED_PEERS_MAX } from '../../src/member/join-limits.ts';
 import { PeerBook } from '../../src/member/peer-book.ts';
 
 const idOf = (number: number): string => number.toString(16).padStart(16, '0');

@@ -23,7 +23,7 @@ import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import type { SqsSettings } from '../../src/capabilities/queues/model/settings.ts';
 import type { ZooKeeperSettings } from '../../src/capabilities/zookeeper/settings/settings.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
-import { foundedClusterId, founderId } from '../../src/member/config/initial-cluster.ts';
+import { foundedClusterId, founderId } from '../../src/member/founding-ids.ts';
 import type { MemberTuning, RunningMember } from '../../src/member/running-member.ts';
 import { startMember } from '../../src/member/start-member.ts';
 import { EtcdClient } from './etcd-client.ts';

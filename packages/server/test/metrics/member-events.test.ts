@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memberId } from '@synod/consensus';
 import type { LogFacts } from '../../src/base/log/log.ts';
-import { memberObserver, replicaObserver, transportObserver } from '../../src/member/events.ts';
+import { memberObserver, transportObserver } from '../../src/member/events.ts';
+import { replicaObserver } from '../../src/member/replica-log.ts';
 
 const PEER = memberId('00000000000000bb');
 

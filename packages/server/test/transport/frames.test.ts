@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MalformedBytes } from '@synod/consensus';
 import fc from 'fast-check';
-import { REFUSALS_REMEMBERED_MAX } from '../../src/base/log/limits.ts';
-import { RefusalLog } from '../../src/base/log/refusal-log.ts';
+import { REFUSALS_REMEMBERED_MAX, RefusalLog } from '../../src/base/log/refusal-log.ts';
 import { decodedOr, type FrameLane, frameHead, PeerFrameReader } from '../../src/engine/transport/frames.ts';
 import {
   type Answer,

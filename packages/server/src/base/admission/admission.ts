@@ -18,7 +18,8 @@ import {
   UNDER_WAY_SHARE,
 } from './limits.ts';
 import { LongAnswers } from './long-answers.ts';
-import { type TurnClock, Turns } from './turns.ts';
+import type { TurnClock } from './spare-time.ts';
+import { Turns } from './turns.ts';
 import { Work, type WorkParts } from './work.ts';
 import { WriteWindows } from './write-windows.ts';
 

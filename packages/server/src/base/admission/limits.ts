@@ -1,13 +1,5 @@
 /** The limits of admission, each with what happens there. docs/internals/spec/admission.md explains how they work together. */
 
-/** Clients' jobs may take this long in a turn of the event loop, plus one job. The others wait for the next turn. */
-export const TURN_MS = 5;
-/** A thread is quiet if it has served no client for this long. */
-export const QUIET_AFTER_MS = 20;
-/** Bulk work then takes this much of every turn. */
-export const BULK_TURN_MS = 2;
-/** Otherwise bulk work gets this share of the thread's time. */
-export const BULK_SHARE = 1 / 5;
 /** Node accepts one connection in a turn. So many turns in a row may do only that. */
 export const ACCEPTING_TURNS_MAX = 80;
 /** The event loop reads or writes about so many bytes in a millisecond. It does that outside of jobs. */

@@ -5,8 +5,25 @@
 import { setTimeout } from 'node:timers';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { afterPromises, atTurnEnd } from '@synod/network/timers/turn-end.ts';
-import { BULK_SHARE, BULK_TURN_MS, QUIET_AFTER_MS, TURN_MS } from './limits.ts';
-import type { TurnClock } from './turns.ts';
+
+/** Clients' jobs may take this long in a turn of the event loop, plus one job. The others wait for the next turn. */
+export const TURN_MS = 5;
+/** A thread is quiet if it has served no client for this long. */
+export const QUIET_AFTER_MS = 20;
+/** Bulk work then takes this much of every turn. */
+export const BULK_TURN_MS = 2;
+/** Otherwise bulk work gets this share of the thread's time. */
+export const BULK_SHARE = 1 / 5;
+
+export interface TurnClock {
+  nowMs(): number;
+  /** Runs the job at the end of this turn of the event loop. */
+  defer(job: () => void): void;
+  /** Runs the job once all resolved promises have continued. Undefined: their time is not counted. */
+  readonly afterPromises?: (job: () => void) => void;
+  /** The connections that this thread has accepted. */
+  readonly acceptedCount?: () => number;
+}
 
 /** What clients get in a turn, with the jobs that waited. */
 const CREDIT_MS_MAX = 2 * TURN_MS;

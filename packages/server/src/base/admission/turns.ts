@@ -2,18 +2,11 @@
  * Gives clients' jobs a budget of time in each turn of the event loop. Consensus has no budget, so it runs in every turn. Jobs
  * beyond the budget wait in their lanes, and take fair turns by the time that they have used.
  */
-import type { LaneJob, Lanes, RequestLane } from './lanes.ts';
-import { ACCEPTING_TURNS_MAX, TURN_MS } from './limits.ts';
 
-export interface TurnClock {
-  nowMs(): number;
-  /** Runs the job at the end of this turn of the event loop. */
-  defer(job: () => void): void;
-  /** Runs the job once all resolved promises have continued. Undefined: their time is not counted. */
-  readonly afterPromises?: (job: () => void) => void;
-  /** The connections that this thread has accepted. */
-  readonly acceptedCount?: () => number;
-}
+import type { LaneJob, Lanes, RequestLane } from './lanes.ts';
+import { ACCEPTING_TURNS_MAX } from './limits.ts';
+import type { TurnClock } from './spare-time.ts';
+import { TURN_MS } from './spare-time.ts';
 
 export class Turns {
   waitingCount = 0;

@@ -5,8 +5,9 @@ import type { ByteBudget, ByteHolding, LimitedWait } from './byte-budget.ts';
 import type { Lanes, RequestKind, RequestLane, RequestOrigin } from './lanes.ts';
 import { OPERATION_WEIGHT, REQUEST_BYTES, SMALL_BYTES, TRANSFER_BYTES_A_MS } from './limits.ts';
 import type { AnswerPlan, AnswerReader, Build, LongAnswer, LongAnswers } from './long-answers.ts';
+import type { TurnClock } from './spare-time.ts';
 import { SPARE_TIME } from './spare-time.ts';
-import type { TurnClock, Turns } from './turns.ts';
+import type { Turns } from './turns.ts';
 import { BUSY, CLIENT_GONE, WorkRefusal } from './work-refusal.ts';
 import type { WindowedWrite, WriteWindows } from './write-windows.ts';
 

@@ -17,7 +17,7 @@ import {
   WINDOW_WEIGHT_USUAL,
   WRITE_DELAY_MS,
 } from './limits.ts';
-import type { TurnClock } from './turns.ts';
+import type { TurnClock } from './spare-time.ts';
 
 export class WriteWindows {
   private readonly clock: TurnClock;

@@ -1,10 +1,6 @@
 /** Limits and intervals of the floor of free disk (docs/operate/disk.md). */
+import { MIB } from './volume-limits.ts';
 
-export const MIB = 1024 * 1024;
-
-/** The default floor is this share of a volume, up to the maximum. */
-export const FLOOR_SHARE = 1 / 5;
-export const FLOOR_BYTES_MAX = 1024 * MIB;
 /** A volume is near its floor with less than this many times the floor free. */
 export const NEAR_FACTOR = 2;
 
@@ -15,12 +11,8 @@ export const TINY_WRITE_BYTES = 1024;
 /** What a byte of a command may take on a disk: the journal, its next segment, and the store. */
 export const WRITE_AMPLIFICATION = 3;
 
-/** The reserve file has half the size of the floor, up to this. */
-export const RESERVE_BYTES_MAX = 64 * MIB;
 /** A start has the disk to itself for this long, before the reserve is written. */
 export const RESERVE_DELAY_MS = 5_000;
-/** The reserve grows by this much between two measurements. */
-export const RESERVE_STEP_BYTES = 16 * MIB;
 
 /** With more room than this above every floor, a member measures at the idle interval. With less, at every tick. */
 export const AMPLE_BYTES = 4096 * MIB;

@@ -6,8 +6,8 @@ import { randomFillSync } from 'node:crypto';
 import { rmSync, statSync } from 'node:fs';
 import { open, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import { MIB, RESERVE_BYTES_MAX, RESERVE_STEP_BYTES } from './limits.ts';
 import { UncachedWriter } from './uncached-writer.ts';
+import { MIB, RESERVE_BYTES_MAX, RESERVE_STEP_BYTES } from './volume-limits.ts';
 import { spaceNow } from './volume-space.ts';
 
 export const RESERVE_FILE = 'synod.reserve';

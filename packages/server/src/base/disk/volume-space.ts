@@ -1,6 +1,6 @@
 /** The size and the free space of a file system, and what follows from them. */
 import { type StatsFs, statfsSync } from 'node:fs';
-import { FLOOR_BYTES_MAX, FLOOR_SHARE, MIB } from './limits.ts';
+import { FLOOR_BYTES_MAX, FLOOR_SHARE, MIB } from './volume-limits.ts';
 
 export interface VolumeSpace {
   readonly totalBytes: number;

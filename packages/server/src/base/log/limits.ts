@@ -24,9 +24,6 @@ export const LAST_LINES_IDLE_MS = 2_000;
 /** At the end of the process, how long the last lines wait in total. */
 export const LAST_LINES_TOTAL_MS = 6_000;
 
-/** Kinds of refusals remembered, so that each is logged once in an interval. While that many are remembered, no new kind is logged. */
-export const REFUSALS_REMEMBERED_MAX = 256;
-
 /** The interval between two log lines about refused connections of one source and kind. */
 export const REFUSAL_LOG_INTERVAL_MS = 10_000;
 

@@ -3,8 +3,10 @@
  * with a bounded memory of what was logged.
  */
 
-import { REFUSALS_REMEMBERED_MAX } from './limits.ts';
 import { Thinning } from './thinning.ts';
+
+/** Kinds of refusals remembered, so that each is logged once in an interval. While that many are remembered, no new kind is logged. */
+export const REFUSALS_REMEMBERED_MAX = 256;
 
 export interface ConnectionRefusal {
   /** Lines are counted by it. Chosen here, never taken from the sender. */

@@ -21,7 +21,7 @@ import type {
   Table,
 } from '@synod/coordination';
 import { closeToOthers } from '@synod/network/files/durable-files.ts';
-import { RESERVE_BYTES_MAX } from '../../base/disk/limits.ts';
+import { RESERVE_BYTES_MAX } from '../../base/disk/volume-limits.ts';
 import { mebibytes, spaceNow } from '../../base/disk/volume-space.ts';
 import { commitParts } from './commit-parts.ts';
 import { toDiskError } from './disk-error.ts';

@@ -1,17 +1,10 @@
-/** Reads `--initial-cluster`: the founding members, and the IDs that etcd derives from their addresses. */
+/** Reads `--initial-cluster`: the founding members and their addresses. */
 
-import { createHash } from 'node:crypto';
 import { refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
 import { invalid } from '../../base/flags/flag-values.ts';
 import { readUrl } from '../../base/flags/urls.ts';
-import type { Founder } from '../../host/member-config.ts';
-
-export interface FoundedCluster {
-  readonly clusterId: string;
-  readonly founders: readonly Founder[];
-  readonly self: Founder;
-}
+import { type FoundedCluster, foundedFrom } from '../founding-ids.ts';
 
 export interface FoundingFlags {
   readonly name: string;
@@ -33,16 +26,7 @@ export function foundedCluster(flags: FoundingFlags): FoundedCluster {
     refuse(
       `--initial-cluster has ${name} at ${own.join()}, but --initial-advertise-peer-urls is ${advertisePeerUrls.join()}. Both must say the same.`,
     );
-  const founders = [...urlsByName].map(([founder, peerUrls]) => ({
-    id: founderId(peerUrls, token),
-    name: founder,
-    peerUrls,
-  }));
-  return {
-    founders,
-    self: founders.find((founder) => founder.name === name)!,
-    clusterId: foundedClusterId(founders.map(({ id }) => id)),
-  };
+  return foundedFrom(urlsByName, name, token);
 }
 
 /** Parses `m1=http://…,m2=http://…`. A member with several URLs occurs several times. */
@@ -62,19 +46,4 @@ export function peerUrlsByName(initialCluster: GivenValue): Map<string, string[]
     byName.set(name, [...(byName.get(name) ?? []), url].sort());
   }
   return byName;
-}
-
-/** The first eight bytes of SHA-1 over the member's sorted peer URLs and the cluster's token. */
-export function founderId(peerUrls: readonly string[], token: string): string {
-  const hash = createHash('sha1');
-  hash.update([...peerUrls].sort().join(''));
-  hash.update(token);
-  return hash.digest('hex').slice(0, 16);
-}
-
-/** The first eight bytes of SHA-1 over the member IDs in ascending order. */
-export function foundedClusterId(memberIds: readonly string[]): string {
-  const hash = createHash('sha1');
-  for (const id of [...memberIds].sort()) hash.update(Buffer.from(id, 'hex'));
-  return hash.digest('hex').slice(0, 16);
 }

@@ -13,7 +13,7 @@ import { Listeners } from '../../../host/listeners.ts';
 import { isSameSecret } from '../../../services/access-keys/secret-seal.ts';
 import { joinTokenText } from '../../../services/joining/join-token.ts';
 import { KEY_TOKEN_ID, secretOfKey } from '../../../services/joining/token-check.ts';
-import { cannotListen } from '../../take-places.ts';
+import { cannotListen } from '../../cannot-listen.ts';
 import { hostAndPort, listenUrl, SET_OFFSET } from '../managed-config.ts';
 import type { MemberPlace } from '../member-home.ts';
 
