@@ -17,10 +17,10 @@ const out = join(root, 'dist');
 /** Entry points of the package, with types. */
 export const LIBRARIES: Readonly<Record<string, string>> = {
   index: 'packages/sdk/src/index.ts',
-  consensus: 'packages/server/src/replicated/replicate.ts',
+  consensus: 'packages/library/src/replicate.ts',
   cores: 'packages/consensus/src/standalone/cores.ts',
   embedded: 'packages/server/src/embedded/open-member.ts',
-  testing: 'packages/server/src/testing/simulated-cluster.ts',
+  testing: 'packages/entries/src/testing.ts',
 };
 
 /** These start threads or load files of other packages at run time, so they cannot be part of an application's bundle. */

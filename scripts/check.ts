@@ -20,7 +20,7 @@ const STEPS: readonly (readonly [title: string, command: string, ...args: string
   ['types: SDK', bin('tsc'), '-p', 'packages/sdk'],
   ['types: dashboard', bin('tsc'), '-p', 'packages/dashboard'],
   ['types: dashboard tests', bin('tsc'), '-p', 'packages/dashboard/test'],
-  ['types: server, lab and scripts', bin('tsc'), '-p', 'tsconfig.node.json'],
+  ['types: runtime, library, server, lab and scripts', bin('tsc'), '-p', 'tsconfig.node.json'],
   ['types: examples', bin('tsc'), '-p', 'examples'],
   ['lint and format', bin('biome'), 'check', '--error-on-warnings', '.'],
   ['reference', process.execPath, 'scripts/reference.ts', '--check'],

@@ -212,7 +212,7 @@ function isTypeLike(node: Node): boolean {
 
 /** Types of other packages are about the wire or the state, not about the library. */
 function isOurs(node: Node): boolean {
-  return /\/types\/(sdk|server)\//.test(node.getSourceFile().fileName);
+  return /\/types\/(sdk|runtime|library|server)\//.test(node.getSourceFile().fileName);
 }
 
 function isPrivate(node: Node): boolean {

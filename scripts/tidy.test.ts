@@ -22,7 +22,10 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   dashboard: ['theme'],
   client: ['consensus', 'coordination', 'network'],
   sdk: ['client', 'coordination', 'network'],
-  server: ['client', 'consensus', 'coordination', 'dashboard', 'network', 'sdk', 'simulator'],
+  runtime: ['consensus', 'coordination', 'network', 'sdk'],
+  library: ['consensus', 'coordination', 'network', 'runtime', 'sdk', 'simulator'],
+  server: ['client', 'consensus', 'coordination', 'dashboard', 'network', 'runtime', 'sdk', 'simulator'],
+  entries: ['library', 'server'],
 };
 
 const packageOf = (path: string): string => path.split('/')[1]!;
@@ -71,6 +74,8 @@ interface Wall {
 const inServer = (...folders: string[]): string[] => folders.map((folder) => `server/src/${folder}`);
 const SERVICE = 'coordination/src/service';
 const MEMBER = 'coordination/src/member';
+const STORAGE = ['runtime/src/storage', 'server/src/engine/storage'];
+const TRANSPORT = 'runtime/src/transport';
 
 /** The folders of server/src, from the bottom up. Each imports only those before it. */
 const SERVER_LAYERS = [
@@ -83,7 +88,6 @@ const SERVER_LAYERS = [
   'capabilities',
   'cli',
   'embedded',
-  'replicated',
   'testing',
 ];
 
@@ -95,12 +99,12 @@ const WALLS: readonly Wall[] = [
   })),
   {
     folder: 'server/src/capabilities',
-    mustNotImport: [MEMBER, ...inServer('member', 'engine/storage', 'engine/transport')],
+    mustNotImport: [MEMBER, 'server/src/member', 'runtime/src/start', ...STORAGE, TRANSPORT],
     because: 'a capability has of the member only what the host gives it',
   },
   {
     folder: 'server/src/host',
-    mustNotImport: inServer('engine/storage', 'engine/transport'),
+    mustNotImport: [...STORAGE, TRANSPORT],
     because: 'what capabilities share gives them no way to the files and links of the member',
   },
   {
@@ -110,7 +114,7 @@ const WALLS: readonly Wall[] = [
   },
   {
     folder: 'server/src/engine/discovery',
-    mustNotImport: inServer('engine/storage', 'engine/transport'),
+    mustNotImport: [...STORAGE, TRANSPORT],
     because: 'a registry does not depend on its callers',
   },
   {
@@ -118,19 +122,19 @@ const WALLS: readonly Wall[] = [
     mustNotImport: ['network/src/grpc'],
     because: 'HTTP/2 does not depend on the protocols that it carries',
   },
-  {
-    folder: 'server/src/engine/storage',
-    mustNotImport: [SERVICE, MEMBER, ...inServer('engine/transport')],
+  ...STORAGE.map((folder) => ({
+    folder,
+    mustNotImport: [SERVICE, MEMBER, TRANSPORT],
     because: 'a store knows only bytes',
-  },
+  })),
   ...['host/tokens', 'base/passwords'].map((folder) => ({
     folder: `server/src/${folder}`,
     mustNotImport: [MEMBER],
     because: 'identifying a user does not depend on the protocol of the request',
   })),
   {
-    folder: 'server/src/engine/transport',
-    mustNotImport: [SERVICE, MEMBER, ...inServer('engine/storage')],
+    folder: TRANSPORT,
+    mustNotImport: [SERVICE, MEMBER, ...STORAGE],
     because: 'a transport knows only bytes',
   },
   ...['auth', 'backend', 'keyspace', 'leases', 'machine', 'members', 'tree', 'watches'].map((folder) => ({
@@ -171,6 +175,14 @@ test('folders do not import what WALLS forbids', () => {
       }
   }
   expectNone(offences, 'pass it in as a port from member/');
+});
+
+test('the runtime and the library load no client', () => {
+  const offences = shipped
+    .filter(({ path }) => ['runtime', 'library'].includes(packageOf(path)))
+    .flatMap(({ path, imports }) => imports.map((target) => `${path} imports ${target}`))
+    .filter((line) => / @synod\/sdk(?!\/(errors|argument-checks|cancellation)\.ts)/.test(line));
+  expectNone(offences, 'take from the SDK only its errors, its checks of arguments and its cancellation');
 });
 
 /** Import cycles between the folders of one package, each as `a → b → a`. */
@@ -258,7 +270,7 @@ const CAPABILITY_NAMES = CAPABILITIES.map(({ name }) => name);
 test('no central file names a capability', () => {
   const offences: string[] = [];
   for (const { path, text } of shipped) {
-    const [, place] = /^packages\/(?:server|consensus)\/src\/(.*)/.exec(path) ?? [];
+    const [, place] = /^packages\/(?:server|runtime|library|consensus)\/src\/(.*)/.exec(path) ?? [];
     if (place === undefined || place === 'capabilities/list.ts') continue;
     // Comments may compare with other servers.
     const code = text
@@ -400,7 +412,8 @@ const ROOTS = new Set([
   'packages/server/src/member-worker.ts',
   'packages/server/src/services/backup/taking/backup-worker.ts',
   'packages/server/src/embedded/open-member.ts',
-  'packages/server/src/replicated/replicate.ts',
+  'packages/library/src/replicate.ts',
+  'packages/entries/src/testing.ts',
   'packages/server/src/main.ts',
   'packages/server/src/cli/sim/worker.ts',
   'packages/server/src/base/passwords/password-worker.ts',

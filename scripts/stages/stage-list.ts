@@ -23,7 +23,15 @@ const LONG_FILES_OF_CI = ['crash-images/', 'hung-disk', 'backup/', 'recovery/', 
  * CI runs the searches of the other packages, and the simulator's hunt for the engine's planted bugs.
  * It leaves out the simulator's other searches, since `npm test` runs new seeds of every world.
  */
-const SEARCHES_OF_CI = ['consensus/', 'coordination/', 'lab/', 'playground/', 'server/', 'mutants/'];
+const SEARCHES_OF_CI = [
+  'consensus/',
+  'coordination/',
+  'lab/',
+  'library/',
+  'playground/',
+  'server/',
+  'mutants/',
+];
 const suites = await allSuites();
 
 const steps = (...commands: string[]): Step[] => commands.map((command) => ({ command }));

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ProtocolName } from '@synod/consensus';
-import type { Log } from '../../server/src/base/log/log.ts';
+import type { Log } from '../../runtime/src/log/log.ts';
 import { CAPABILITIES } from '../../server/src/capabilities/list.ts';
 import type { MemberConfig } from '../../server/src/host/member-config.ts';
 import type { RunningMember } from '../../server/src/member/running-member.ts';

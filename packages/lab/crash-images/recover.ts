@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { describeJournalError, type Entry, recoverJournal } from '@synod/consensus';
 import { type Backend, ConnectedOutputs, type CoordinationMachine, createMachine } from '@synod/coordination';
+import { settleIdentity } from '../../runtime/src/start/settle-identity.ts';
+import { takeDirectories } from '../../runtime/src/start/taken-directories.ts';
 import type { MemberConfig } from '../../server/src/host/member-config.ts';
 import { openMemberReplica } from '../../server/src/member/open-member-replica.ts';
-import { settleIdentity } from '../../server/src/member/settle-identity.ts';
 import { openStorage } from '../../server/src/member/storage.ts';
-import { takeDirectories } from '../../server/src/member/taken-directories.ts';
 import { NO_LOG, TUNING } from './members.ts';
 
 export interface Recovered {

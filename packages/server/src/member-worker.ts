@@ -2,8 +2,8 @@
 
 import type { Socket } from 'node:net';
 import { assert } from '@synod/consensus';
+import { lockForWorker } from '@synod/runtime/storage/node-disk-lock.ts';
 import { CAPABILITIES } from './capabilities/list.ts';
-import { lockForWorker } from './engine/storage/node-disk-lock.ts';
 import { CallChannel, type ChannelLetter } from './engine/threads/call-channel.ts';
 import { RunningWorker } from './member/workers/child/running-worker.ts';
 import {

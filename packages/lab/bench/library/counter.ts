@@ -1,7 +1,7 @@
 /** A member of the counter on a build of `synod/consensus`. hashicorp/main.go is the same program on hashicorp/raft. */
 import { createServer } from 'node:http';
 import { pathToFileURL } from 'node:url';
-import type * as Library from '../../../server/src/replicated/replicate.ts';
+import type * as Library from '../../../library/src/replicate.ts';
 
 const [library, protocol, name, dataDirectory, port, ...peerPorts] = process.argv.slice(2);
 const { replicate }: typeof Library = await import(pathToFileURL(library!).href);

@@ -20,6 +20,7 @@ import { zkSessionId } from '@synod/coordination/tree/znode.ts';
 import { WatchWorld, watch } from '../../../coordination/test/keys/watches/watch-world.ts';
 import { MachineUnderTest } from '../../../coordination/test/machine/machine-under-test.ts';
 import { create, set } from '../../../coordination/test/zookeeper/tree-client.ts';
+import { scratchDirectory } from '../../../runtime/test/scratch-directory.ts';
 import { WINDOW_WEIGHT_MAX } from '../../../server/src/base/admission/limits.ts';
 import { Work } from '../../../server/src/base/admission/work.ts';
 import { DiskFloor } from '../../../server/src/base/disk/disk-floor.ts';
@@ -32,7 +33,6 @@ import { guardedMachine } from '../../../server/src/engine/groups/guarded-machin
 import { MemoryWatch } from '../../../server/src/member/memory-watch.ts';
 import { queueMember } from '../../../server/test/capabilities/queues/queue-member.ts';
 import { TestTopic } from '../../../server/test/capabilities/queues/topic-client.ts';
-import { scratchDirectory } from '../../../server/test/cli/synod-process.ts';
 import type { CostRow } from '../row.ts';
 
 const MIB = 2 ** 20;

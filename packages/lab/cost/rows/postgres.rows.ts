@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { duplexPair } from 'node:stream';
 import { epoch, logIndex, memberId } from '@synod/consensus';
+import { scratchDirectory } from '../../../runtime/test/scratch-directory.ts';
 import { WalArchive } from '../../../server/src/capabilities/postgres/log/archive.ts';
 import { encodeEntry, type WalCommand } from '../../../server/src/capabilities/postgres/log/log-state.ts';
 import { SEGMENT_BYTES } from '../../../server/src/capabilities/postgres/log/positions.ts';
@@ -10,7 +11,6 @@ import { SessionTracker } from '../../../server/src/capabilities/postgres/moving
 import { AnswerGate } from '../../../server/src/capabilities/postgres/replication/gate.ts';
 import { GatedStream } from '../../../server/src/capabilities/postgres/replication/gated-stream.ts';
 import { message, READY } from '../../../server/src/capabilities/postgres/wire/messages.ts';
-import { scratchDirectory } from '../../../server/test/cli/synod-process.ts';
 import type { CostRow } from '../row.ts';
 import { countSteps, numbers } from './served-member.ts';
 

@@ -1,7 +1,7 @@
 /** The consensus library with an application's own state. One member, because the batches between members depend on the load. */
 import assert from 'node:assert/strict';
-import { replicate } from '../../../server/src/replicated/replicate.ts';
-import { counter, optionsOf } from '../../../server/test/replicated/counter.ts';
+import { replicate } from '../../../library/src/replicate.ts';
+import { counter, optionsOf } from '../../../library/test/counter.ts';
 import type { CostRow } from '../row.ts';
 import { countSteps, inBatches } from './served-member.ts';
 

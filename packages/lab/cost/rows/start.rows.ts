@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { globSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { scratchDirectory } from '../../../runtime/test/scratch-directory.ts';
 import { ready } from '../../../server/test/cli/ready-member.ts';
-import { freeBasePort, SynodProcess, scratchDirectory } from '../../../server/test/cli/synod-process.ts';
+import { freeBasePort, SynodProcess } from '../../../server/test/cli/synod-process.ts';
 import type { CostRow, Meter } from '../row.ts';
 import { numbers, servedMember } from './served-member.ts';
 

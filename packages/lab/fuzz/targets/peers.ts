@@ -23,23 +23,20 @@ import { decodeSessions, encodeSessions } from '@synod/coordination/service/lead
 import * as leases from '@synod/coordination/service/lease-answers.ts';
 import * as observers from '@synod/coordination/service/observers/sighting.ts';
 import { rowOf } from '@synod/coordination/state/field-codec.ts';
-import {
-  decodeClusterFacts,
-  encodeClusterFacts,
-} from '../../../server/src/engine/transport/cluster-question.ts';
+import { decodeClusterFacts, encodeClusterFacts } from '../../../runtime/src/transport/cluster-question.ts';
 import {
   frameHead,
   type PeerFrame,
   PeerFrameReader,
   takeFrames,
-} from '../../../server/src/engine/transport/frames.ts';
+} from '../../../runtime/src/transport/frames.ts';
 import {
   decodeAnswer,
   decodeHello,
   encodeAnswer,
   encodeHello,
-} from '../../../server/src/engine/transport/handshake.ts';
-import { decodeIntroduction, encodeIntroduction } from '../../../server/src/engine/transport/introduction.ts';
+} from '../../../runtime/src/transport/handshake.ts';
+import { decodeIntroduction, encodeIntroduction } from '../../../runtime/src/transport/introduction.ts';
 import { byFirstByte, type FuzzTarget, type FuzzTargets, roundTrip, sameInPieces } from '../fuzz-target.ts';
 import { codecTarget, grownSamples } from '../grown-samples.ts';
 

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import * as present from '@synod/library/replicate.ts';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { eventually } from '@synod/network/test/until.ts';
-import * as present from '@synod/server/replicated/replicate.ts';
 import { EARLIER_RELEASES, earlierRelease } from '../../harness/earlier-release.ts';
 
 /** Its state has a date, which JSON turns into a text. */

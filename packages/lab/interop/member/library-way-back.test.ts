@@ -4,9 +4,9 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import * as present from '@synod/library/replicate.ts';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { eventually } from '@synod/network/test/until.ts';
-import * as present from '@synod/server/replicated/replicate.ts';
 import { EARLIER_RELEASES, earlierRelease } from '../../harness/earlier-release.ts';
 
 /** The first has no `machineVersion` and no backups. The second cannot read the early offer of a snapshot. */

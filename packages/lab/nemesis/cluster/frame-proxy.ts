@@ -14,14 +14,14 @@ import {
   isForReplica,
   type PeerFrame,
   PeerFrameReader,
-} from '../../../server/src/engine/transport/frames.ts';
+} from '../../../runtime/src/transport/frames.ts';
 import {
   ANSWER_BYTES,
   decodeHello,
   HELLO_BYTES,
   type Hello,
   mayBeHello,
-} from '../../../server/src/engine/transport/handshake.ts';
+} from '../../../runtime/src/transport/handshake.ts';
 import type { Access } from '../../harness/everything-on.ts';
 import type { Address, Machine } from './machines.ts';
 import { pacedBy, type Wire } from './wire.ts';

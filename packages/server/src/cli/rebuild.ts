@@ -19,15 +19,15 @@ import {
 import { SHIPPED_MODULES } from '@synod/coordination';
 import { LaterRelease } from '@synod/coordination/state/later-release.ts';
 import { readMeta } from '@synod/coordination/state/meta-row.ts';
-import { groupDirectory, isGroupName } from '../engine/groups/group-directory.ts';
-import { journalDirectoryOf } from '../engine/storage/journal-place.ts';
-import { type LmdbBackend, STATE_FILE } from '../engine/storage/lmdb-backend.ts';
-import { NodeDisk } from '../engine/storage/node-disk.ts';
+import { journalDirectoryOf } from '@synod/runtime/storage/journal-place.ts';
+import { NodeDisk } from '@synod/runtime/storage/node-disk.ts';
 import {
   type DataDirectoryLock,
   describeHolder,
   lockDataDirectory,
-} from '../engine/storage/node-disk-lock.ts';
+} from '@synod/runtime/storage/node-disk-lock.ts';
+import { groupDirectory, isGroupName } from '@synod/runtime/volume/group-directory.ts';
+import { type LmdbBackend, STATE_FILE } from '../engine/storage/lmdb-backend.ts';
 import { setStateAside } from '../engine/storage/replaced-state.ts';
 import { openBackend } from '../member/storage.ts';
 import { EXIT_FAILED, EXIT_OK } from '../terminal/process/exit-codes.ts';

@@ -1,17 +1,17 @@
 /** What a member and an observer inside an application share. */
 
 import { readFileSync } from 'node:fs';
+import { inOptions } from '@synod/runtime/embedding/library-error.ts';
+import type { Log, LogFacts } from '@synod/runtime/log/log.ts';
+import { hasIdentityFile } from '@synod/runtime/start/identity-file.ts';
 import type { CloseOptions, Synod } from '@synod/sdk';
 import { checkMilliseconds, checkOptions, type OptionNames } from '@synod/sdk/argument-checks.ts';
 import type { Cancellable } from '@synod/sdk/cancellation.ts';
 import { connectTo } from '@synod/sdk/connect.ts';
 import { checkPrefix, TIMEOUT_MS } from '@synod/sdk/connect-options.ts';
 import { SynodError } from '@synod/sdk/errors.ts';
-import type { Log, LogFacts } from '../base/log/log.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
-import { hasIdentityFile } from '../member/identity-file.ts';
 import type { RunningMember } from '../member/running-member.ts';
-import { inOptions } from './library-error.ts';
 
 /** The options of both `openMember()` and `openObserver()`. */
 export interface EmbeddingOptions extends Cancellable {

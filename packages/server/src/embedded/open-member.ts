@@ -3,14 +3,17 @@
  * through the same SDK as over the network, but without a socket.
  */
 
+import { readUrl } from '@synod/runtime/addresses/urls.ts';
+import { libraryError } from '@synod/runtime/embedding/library-error.ts';
+import { checkDirectory, checkPeers } from '@synod/runtime/embedding/peers-option.ts';
+import { RefusingPeers } from '@synod/runtime/embedding/refusing-peers.ts';
+import { StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { orAborted } from '@synod/sdk/cancellation.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
-import { readUrl } from '../base/flags/urls.ts';
 import { CAPABILITIES } from '../capabilities/list.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { readConfig } from '../member/config/read-config.ts';
 import type { RunningMember } from '../member/running-member.ts';
-import { StartFailure } from '../member/start-failure.ts';
 import { startMember } from '../member/start-member.ts';
 import {
   checkEmbedding,
@@ -22,9 +25,6 @@ import {
   stoppedEarly,
   withClient,
 } from './embedding.ts';
-import { libraryError } from './library-error.ts';
-import { checkDirectory, checkPeers } from './peers-option.ts';
-import { RefusingPeers } from './refusing-peers.ts';
 
 export { type EmbeddedObserverOptions, openObserver } from './open-observer.ts';
 export type { EmbeddedMember, EmbeddingOptions };

@@ -5,18 +5,20 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { addressTowards } from '@synod/network/sockets/address-towards.ts';
+import { libraryError } from '@synod/runtime/embedding/library-error.ts';
+import { checkDirectory } from '@synod/runtime/embedding/peers-option.ts';
+import { hasIdentityFile, readIdentityFile } from '@synod/runtime/start/identity-file.ts';
+import { StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { orAborted } from '@synod/sdk/cancellation.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
 import { ConfigFailure } from '../base/flags/config-problem.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { givenConfig } from '../member/config/config-sources.ts';
 import { readConfig } from '../member/config/read-config.ts';
-import { hasIdentityFile, readIdentityFile } from '../member/identity-file.ts';
 import { ManagedMember } from '../member/managed/managed-member.ts';
 import { MemberHome } from '../member/managed/member-home.ts';
 import { observerHome, renewObserverHome } from '../member/managed/observer-home.ts';
 import type { RunningMember } from '../member/running-member.ts';
-import { StartFailure } from '../member/start-failure.ts';
 import { startMember } from '../member/start-member.ts';
 import { JoinRefusal, parseJoinToken } from '../services/joining/join-token.ts';
 import {
@@ -29,8 +31,6 @@ import {
   stoppedEarly,
   withClient,
 } from './embedding.ts';
-import { libraryError } from './library-error.ts';
-import { checkDirectory } from './peers-option.ts';
 
 /** Which cluster to observe. Give either `members` or `token`. */
 export interface EmbeddedObserverOptions extends EmbeddingOptions {

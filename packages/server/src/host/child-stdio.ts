@@ -7,7 +7,7 @@ import { type ChildProcess, type IOType, type SpawnOptions, spawn } from 'node:c
 import { closeSync, fstatSync, openSync, readdirSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Log } from '../base/log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
 
 const LAST_WORDS_MS = 500;
 

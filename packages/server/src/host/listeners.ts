@@ -6,9 +6,9 @@ import { ConnectionBudget, type ConnectionLimits } from '@synod/network/sockets/
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { ListeningPorts } from '@synod/network/tls/listening-ports.ts';
 import { createSecureServer } from '@synod/network/tls/secure-server.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import { RefusalLog } from '@synod/runtime/log/refusal-log.ts';
 import { REFUSAL_LOG_INTERVAL_MS } from '../base/log/limits.ts';
-import type { Log } from '../base/log/log.ts';
-import { RefusalLog } from '../base/log/refusal-log.ts';
 import type { HttpHandler } from './http/http-routes.ts';
 import { type ClientTls, tlsOfPort } from './port-tls.ts';
 

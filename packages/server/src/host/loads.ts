@@ -1,10 +1,10 @@
 /** The load of one process, over all its threads that serve clients: for `synod top`, the metrics and `synod health`. */
 
 import { counted } from '@synod/dashboard/text/quantities.ts';
+import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { AdmissionFigures } from '../base/admission/admission.ts';
 import type { LoadTables } from '../base/admission/lanes.ts';
 import { atOnce } from '../base/admission/long-answers.ts';
-import { MetricFamilies } from '../base/metrics/families.ts';
 import { type HealthFinding, warning } from './health.ts';
 import type { BasicHost } from './host.ts';
 import { inTime } from './in-time.ts';

@@ -8,7 +8,7 @@ import type { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { assert, memberId } from '@synod/consensus';
 import type { MemberQuestions, Question } from '@synod/coordination/control/questions.ts';
-import { crashOnBug } from '../base/runtime/runtime.ts';
+import { crashOnBug } from '@synod/runtime/time/runtime.ts';
 import type { MemberStreams } from '../engine/groups/groups-api.ts';
 
 /** The number is the version of the format. Questions and their fields may be added without a new one. */

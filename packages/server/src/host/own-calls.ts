@@ -18,11 +18,11 @@ import { ControlRefusal, refusalOf } from '@synod/coordination/control/ports.ts'
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
+import { crashOnBug } from '@synod/runtime/time/runtime.ts';
 import { kindsOf } from '../base/admission/admission.ts';
 import type { RequestKind } from '../base/admission/lanes.ts';
 import type { Work } from '../base/admission/work.ts';
 import { ConfigFailure } from '../base/flags/config-problem.ts';
-import { crashOnBug } from '../base/runtime/runtime.ts';
 import { read } from './service-calls.ts';
 
 /** These need no user. Each of their actions checks a token instead, with `admitByToken`. */

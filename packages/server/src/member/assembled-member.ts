@@ -22,37 +22,37 @@ import { updateOwnUrls } from '@synod/coordination/control/recovery/list-changes
 import type { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
-import type { RecentLog } from '../base/log/recent-log.ts';
-import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
-import { forgetAwaitedState, isStateAwaited } from '../engine/storage/replaced-state.ts';
-import type { ClusterFacts } from '../engine/transport/cluster-question.ts';
-import { withoutFoundingFlags } from '../engine/transport/handshake.ts';
+import { replicaObserver } from '@synod/runtime/log/replica-log.ts';
+import { AwaitingState, livesInLog } from '@synod/runtime/start/awaiting-state.ts';
+import { Damage, markOutdated, Superseded } from '@synod/runtime/start/damage.ts';
+import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
+import { PeerBook } from '@synod/runtime/start/peer-book.ts';
+import { keepIdentity } from '@synod/runtime/start/settle-identity.ts';
+import { ConfigurationFault, StartFailure } from '@synod/runtime/start/start-failure.ts';
+import type { ClusterFacts } from '@synod/runtime/transport/cluster-question.ts';
+import { withoutFoundingFlags } from '@synod/runtime/transport/handshake.ts';
 import {
   PeerTransport,
   type PeerTransportOptions,
   type TransportObserver,
-} from '../engine/transport/peer-transport.ts';
+} from '@synod/runtime/transport/peer-transport.ts';
+import type { RecentLog } from '../base/log/recent-log.ts';
+import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
+import { forgetAwaitedState, isStateAwaited } from '../engine/storage/replaced-state.ts';
 import { MemberCalls } from '../host/member-calls.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { WebTokenKeys } from '../host/tokens/web-token-kind.ts';
-import { AwaitingState, livesInLog } from './awaiting-state.ts';
-import { Damage, markOutdated, Superseded } from './damage.ts';
 import { reportSnapshot, transportObserver } from './events.ts';
-import type { MemberIdentity } from './identity-file.ts';
 import type { LoadedProtocols } from './load-protocols.ts';
 import { DISK_GROUP } from './member-disk.ts';
 import type { ObserverLife } from './observer-life.ts';
 import { OldCopyCheck, REPORTS_GROUP } from './old-copy-check.ts';
 import { type OpenedReplica, openMemberReplica } from './open-member-replica.ts';
 import { failStart, openRecovery, recoverAtStart } from './open-recovery.ts';
-import { PeerBook } from './peer-book.ts';
 import { RepairProgress } from './repair-progress.ts';
 import type { MemberLife, RepairHistory } from './repairing-member.ts';
-import { replicaObserver } from './replica-log.ts';
 import type { MemberTuning, RunningMember } from './running-member.ts';
 import { ServingMember } from './serving-member.ts';
-import { keepIdentity } from './settle-identity.ts';
-import { ConfigurationFault, StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
 import { listening } from './take-places.ts';
 

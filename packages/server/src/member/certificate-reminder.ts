@@ -1,6 +1,6 @@
 /** Logs every hour what `synod health` would say about this member's certificates. */
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
-import type { Log } from '../base/log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
 import { certificateFindings } from '../services/health/certificate-findings.ts';
 
 const INTERVAL_MS = 3_600_000;

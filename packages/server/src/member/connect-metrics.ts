@@ -2,8 +2,8 @@
 import type { Replica } from '@synod/consensus';
 import type { CoordinationMachine, CoordinationMember } from '@synod/coordination';
 import type { AgreedTransport } from '@synod/coordination/service/version-agreement.ts';
+import type { PeerTransport } from '@synod/runtime/transport/peer-transport.ts';
 import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
-import type { PeerTransport } from '../engine/transport/peer-transport.ts';
 import type { MemberStorage } from './storage.ts';
 
 interface MeasuredParts {

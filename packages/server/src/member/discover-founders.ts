@@ -10,14 +10,14 @@ import { assert } from '@synod/consensus';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import { isSecureUrl } from '@synod/network/sockets/socket-url.ts';
 import { pemOf } from '@synod/network/tls/pem-file.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import type { FoundedCluster } from '@synod/runtime/start/founding-ids.ts';
+import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
+import { ConfigurationFault, StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { ConfigFailure } from '../base/flags/config-problem.ts';
-import type { Log } from '../base/log/log.ts';
 import { type FounderRegistration, Registry } from '../engine/discovery/registry.ts';
 import type { DiscoveryConfig, MemberConfig } from '../host/member-config.ts';
 import { foundedCluster } from './config/initial-cluster.ts';
-import type { FoundedCluster } from './founding-ids.ts';
-import type { MemberIdentity } from './identity-file.ts';
-import { ConfigurationFault, StartFailure } from './start-failure.ts';
 
 export interface DiscoveryPaces {
   /** The pause between two tries while the service cannot be reached. It doubles from the first to the last. */

@@ -3,12 +3,12 @@
 import { unreachable } from '@synod/consensus';
 import type { CorruptionCheck, CorruptionEvent, MemberEvent } from '@synod/coordination';
 import { FIRST_GROUP } from '@synod/coordination/control/member-report.ts';
-import type { Log } from '../base/log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import type { SnapshotEvent } from '@synod/runtime/log/replica-log.ts';
+import type { TransportObserver } from '@synod/runtime/transport/peer-transport.ts';
 import type { DiskMetrics } from '../base/metrics/disk-metrics.ts';
 import type { PeerMetrics } from '../base/metrics/peer-metrics.ts';
-import type { TransportObserver } from '../engine/transport/peer-transport.ts';
 import { describeMove, howToFree } from '../services/health/log-words.ts';
-import type { SnapshotEvent } from './replica-log.ts';
 
 export function reportSnapshot(
   event: SnapshotEvent,

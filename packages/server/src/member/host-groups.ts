@@ -6,17 +6,17 @@ import { JOURNAL_DIRECTORY, memberId, type ReplicaStatus, type Transport } from 
 import type { MemberQuestions } from '@synod/coordination/control/questions.ts';
 import { question, StreamNotServed } from '@synod/coordination/control/questions.ts';
 import { HASH_ANSWER_MAX_MS } from '@synod/coordination/limits.ts';
+import { replicaObserver } from '@synod/runtime/log/replica-log.ts';
+import { Damage } from '@synod/runtime/start/damage.ts';
+import type { PeerBook } from '@synod/runtime/start/peer-book.ts';
+import type { PeerTransport } from '@synod/runtime/transport/peer-transport.ts';
+import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
-import { groupDirectory } from '../engine/groups/group-directory.ts';
 import type { GroupSurroundings } from '../engine/groups/group-surroundings.ts';
 import type { MemberGroups } from '../engine/groups/member-groups.ts';
 import { STATE_FILE } from '../engine/storage/lmdb-backend.ts';
-import type { PeerTransport } from '../engine/transport/peer-transport.ts';
-import { Damage } from './damage.ts';
 import { memberObserver } from './events.ts';
 import { openGroupReplica, type ReplicaOwner } from './open-member-replica.ts';
-import type { PeerBook } from './peer-book.ts';
-import { replicaObserver } from './replica-log.ts';
 import { openBackend } from './storage.ts';
 
 /** Its timeout is the election timeout. */

@@ -1,12 +1,12 @@
 /** Loads the code of what a member serves. The code of a capability that is off is not loaded. */
 
+import { ConfigurationFault } from '@synod/runtime/start/start-failure.ts';
 import type { Capability, RunningCapability } from '../host/contract/capability.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { type NamespaceProtocols, protocolsOf } from '../services/namespaces/protocols.ts';
 import type { remindOfCertificates } from './certificate-reminder.ts';
 import type { ObserverLife } from './observer-life.ts';
-import { ConfigurationFault } from './start-failure.ts';
 import type { WorkerPool } from './workers/worker-pool.ts';
 
 export interface LoadedProtocols {

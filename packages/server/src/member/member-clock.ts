@@ -9,7 +9,7 @@ import {
 } from '@synod/coordination/control/cluster-clock.ts';
 import { durationText } from '@synod/dashboard/text/quantities.ts';
 import { replaceFile } from '@synod/network/files/durable-files.ts';
-import { NODE_RUNTIME } from '../base/runtime/runtime.ts';
+import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
 import { type HealthFinding, warning } from '../host/health.ts';
 
 const CLOCK_FILE = 'clock.json';

@@ -2,12 +2,12 @@
 import { type GroupNumber, groupNumber } from '@synod/consensus';
 import type { CoordinationMachine } from '@synod/coordination';
 import { placementsModule } from '@synod/coordination/groups/placements-module.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
+import type { PeerTransport } from '@synod/runtime/transport/peer-transport.ts';
 import type { DiskFigures } from '../base/disk/disk-api.ts';
 import { DISK_REMEDY, DiskFloor, describeFigures } from '../base/disk/disk-floor.ts';
 import { NEAR_FACTOR } from '../base/disk/limits.ts';
-import type { Log } from '../base/log/log.ts';
-import type { MetricFamilies } from '../base/metrics/families.ts';
-import type { PeerTransport } from '../engine/transport/peer-transport.ts';
 import { failure, type HealthFinding, warning } from '../host/health.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { MemberTuning } from './running-member.ts';

@@ -8,9 +8,9 @@ import {
 } from '@synod/coordination';
 import { accessKeysModule } from '@synod/coordination/access-keys/access-keys-module.ts';
 import { COMMIT_BYTES } from '@synod/coordination/limits.ts';
+import { CLOCK } from '@synod/runtime/time/runtime.ts';
 import type { DiskFloor } from '../base/disk/disk-floor.ts';
 import { PasswordHasher } from '../base/passwords/password-hasher.ts';
-import { CLOCK } from '../base/runtime/runtime.ts';
 import type { SharedSettings } from '../engine/groups/group-surroundings.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { eventBytesOf, memoryLimitOf, UNWRITTEN_MEMORY_SHARE } from '../host/memory-limit.ts';

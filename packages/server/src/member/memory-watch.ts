@@ -4,8 +4,8 @@
  */
 
 import { bytesText } from '@synod/dashboard/text/quantities.ts';
-import type { Log } from '../base/log/log.ts';
-import type { MetricFamilies } from '../base/metrics/families.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { Collection, MemoryUse } from '../base/runtime/memory-use.ts';
 import { failure, type HealthFinding, warning } from '../host/health.ts';
 import { HOW_TO_FREE_MEMORY } from '../services/health/log-words.ts';

@@ -2,15 +2,19 @@
 
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Log } from '../base/log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import { Superseded } from '@synod/runtime/start/damage.ts';
+import {
+  type MemberIdentity,
+  readIdentityFile,
+  writeIdentityFile,
+} from '@synod/runtime/start/identity-file.ts';
+import { askAll } from '@synod/runtime/start/join-cluster.ts';
+import { JOIN_PACES, type JoinPaces } from '@synod/runtime/start/limits.ts';
+import { ConfigurationFault, StartFailure } from '@synod/runtime/start/start-failure.ts';
+import { journalFiles } from '@synod/runtime/start/taken-part.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { Superseded } from './damage.ts';
-import { type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
-import { askAll } from './join-cluster.ts';
-import { JOIN_PACES, type JoinPaces } from './join-limits.ts';
-import { ConfigurationFault, StartFailure } from './start-failure.ts';
 import type { MemberStorage } from './storage.ts';
-import { journalFiles } from './taken-part.ts';
 
 const ROUNDS_TO_WARNING = 4;
 

@@ -2,14 +2,14 @@
 import { randomInt } from 'node:crypto';
 import type { ObserverNews } from '@synod/consensus';
 import { type MemberEvent, type Observing, observerLife, SHIPPED_MODULES } from '@synod/coordination';
-import type { ClusterFacts } from '../engine/transport/cluster-question.ts';
+import { Superseded } from '@synod/runtime/start/damage.ts';
+import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
+import { askAll } from '@synod/runtime/start/join-cluster.ts';
+import { JOIN_PACES } from '@synod/runtime/start/limits.ts';
+import type { PeerBook } from '@synod/runtime/start/peer-book.ts';
+import type { ClusterFacts } from '@synod/runtime/transport/cluster-question.ts';
 import type { Host } from '../host/host.ts';
-import { Superseded } from './damage.ts';
-import type { MemberIdentity } from './identity-file.ts';
-import { askAll } from './join-cluster.ts';
-import { JOIN_PACES } from './join-limits.ts';
 import type { ObserverStart } from './observer-identity.ts';
-import type { PeerBook } from './peer-book.ts';
 
 const KEPT_MS = 24 * 3_600_000;
 const TRANSIENT_KEPT_MS = 5 * 60_000;

@@ -1,13 +1,13 @@
 /** Opens the output of `--audit-log`, and tells of the lines that it loses. */
 
+import type { Log } from '@synod/runtime/log/log.ts';
+import { Thinning } from '@synod/runtime/log/thinning.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
+import { ConfigurationFault } from '@synod/runtime/start/start-failure.ts';
 import { type Audit, auditLine } from '../base/log/audit-entry.ts';
 import { AUDIT_WAITING_BYTES_MAX, REFUSAL_LOG_INTERVAL_MS } from '../base/log/limits.ts';
 import { DESCRIPTORS, type LineOutput, openLineOutput } from '../base/log/line-output.ts';
-import type { Log } from '../base/log/log.ts';
-import { Thinning } from '../base/log/thinning.ts';
-import type { MetricFamilies } from '../base/metrics/families.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { ConfigurationFault } from './start-failure.ts';
 
 interface AuditOutput extends LineOutput {
   lostCount(): number;

@@ -26,15 +26,15 @@ import {
 import { THRIFTY_INTERVAL_MS } from '@synod/consensus/replica/limits.ts';
 import { TRIMMING_DEFAULTS } from '@synod/consensus/replica/trimming.ts';
 import { type CoordinationMachine, isNamedCorrupt } from '@synod/coordination';
+import { findMissingEntry, journalFailure } from '@synod/runtime/start/damage.ts';
+import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
+import { feedAddressOf, type PeerBook } from '@synod/runtime/start/peer-book.ts';
+import { findLostEnd } from '@synod/runtime/storage/journal-end.ts';
+import { CLOCK } from '@synod/runtime/time/runtime.ts';
 import { fitsSnapshot, logBytesMaxIn, segmentBytesIn } from '../base/disk/log-sizes.ts';
-import { CLOCK } from '../base/runtime/runtime.ts';
 import type { GroupReplicaRequest } from '../engine/groups/group-surroundings.ts';
-import { findLostEnd } from '../engine/storage/journal-end.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { LAGGARD_MEMORY_SHARE, LOG_MEMORY_SHARE, memoryLimitOf } from '../host/memory-limit.ts';
-import { findMissingEntry, journalFailure } from './damage.ts';
-import type { MemberIdentity } from './identity-file.ts';
-import { feedAddressOf, type PeerBook } from './peer-book.ts';
 import type { MemberTuning } from './running-member.ts';
 
 /** What all replicas of a member have in common. */

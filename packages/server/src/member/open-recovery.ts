@@ -7,15 +7,15 @@ import { beginEmptyAt, type CoordinationMachine } from '@synod/coordination';
 import { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
 import type { GroupIdentity } from '@synod/coordination/control/recovery/recovery-record.ts';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
-import type { Log } from '../base/log/log.ts';
-import { groupDirectory } from '../engine/groups/group-directory.ts';
-import { EndRecordingDisk } from '../engine/storage/journal-end.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import { ConfigurationFault, StartFailure } from '@synod/runtime/start/start-failure.ts';
+import { journalFiles } from '@synod/runtime/start/taken-part.ts';
+import { EndRecordingDisk } from '@synod/runtime/storage/journal-end.ts';
+import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import { LmdbBackend } from '../engine/storage/lmdb-backend.ts';
 import { deleteState, forgetAwaitedState, lackOfState } from '../engine/storage/replaced-state.ts';
 import { recoveryFile } from '../services/control/recovery-file.ts';
 import { journalOptions, type ReplicaOwner } from './open-member-replica.ts';
-import { ConfigurationFault, StartFailure } from './start-failure.ts';
-import { journalFiles } from './taken-part.ts';
 
 /** @throws StartFailure */
 export function openRecovery(owner: ReplicaOwner, machine: CoordinationMachine, log: Log): MemberRecovery {

@@ -2,10 +2,10 @@
 
 import { isJoint, type Replica, type ReplicaStatus, memberId as toMemberId } from '@synod/consensus';
 import type { CopyFacts } from '@synod/coordination/control/copy-facts.ts';
-import type { Log } from '../base/log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import type { Damage } from '@synod/runtime/start/damage.ts';
+import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
 import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
-import type { Damage } from './damage.ts';
-import type { MemberIdentity } from './identity-file.ts';
 import type { ServingMember } from './serving-member.ts';
 
 export class RepairProgress {

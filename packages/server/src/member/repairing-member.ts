@@ -1,12 +1,12 @@
 /** Runs a member. Starts it again after a repair (docs/internals/spec/repair.md), or when a recovery has given it orders. */
 import type { Duplex } from 'node:stream';
 import { AssertionFailure } from '@synod/consensus';
-import type { Log } from '../base/log/log.ts';
-import type { ListedMember } from '../engine/transport/cluster-question.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import { Damage, Superseded } from '@synod/runtime/start/damage.ts';
+import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
+import { JOIN_PACES } from '@synod/runtime/start/limits.ts';
+import type { ListedMember } from '@synod/runtime/transport/cluster-question.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { Damage, Superseded } from './damage.ts';
-import type { MemberIdentity } from './identity-file.ts';
-import { JOIN_PACES } from './join-limits.ts';
 import type { RepairParts } from './repair.ts';
 import type { MemberTuning, RunningMember } from './running-member.ts';
 

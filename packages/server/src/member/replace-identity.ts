@@ -7,12 +7,17 @@ import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { JOURNAL_DIRECTORY } from '@synod/consensus';
 import { makeDirectory, syncNames } from '@synod/network/files/durable-files.ts';
-import { JOURNAL_END_FILE } from '../engine/storage/journal-end.ts';
-import type { JournalPlace } from '../engine/storage/journal-place.ts';
+import { OUTDATED_MARK } from '@synod/runtime/start/damage.ts';
+import {
+  IDENTITY_FILE,
+  type MemberIdentity,
+  readIdentityFile,
+  writeIdentityFile,
+} from '@synod/runtime/start/identity-file.ts';
+import { JOURNAL_END_FILE } from '@synod/runtime/storage/journal-end.ts';
+import type { JournalPlace } from '@synod/runtime/storage/journal-place.ts';
 import { DAMAGED_DIRECTORY, isForeign, otherDisksIn } from '../engine/storage/other-disks.ts';
 import { STATE_NAMES } from '../engine/storage/replaced-state.ts';
-import { OUTDATED_MARK } from './damage.ts';
-import { IDENTITY_FILE, type MemberIdentity, readIdentityFile, writeIdentityFile } from './identity-file.ts';
 
 const NEXT_IDENTITY_FILE = 'member.next.json';
 /** Everything else stays, such as locks and certificates. */

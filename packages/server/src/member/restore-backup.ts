@@ -31,14 +31,14 @@ import {
 } from '@synod/coordination';
 import { LaterRelease } from '@synod/coordination/state/later-release.ts';
 import { isDirectory, makeDirectory } from '@synod/network/files/durable-files.ts';
-import { CLOCK } from '../base/runtime/runtime.ts';
+import type { FoundedCluster } from '@synod/runtime/start/founding-ids.ts';
+import { writeIdentityFile } from '@synod/runtime/start/identity-file.ts';
+import { LOCK_FILE, PROCESS_ID_FILE } from '@synod/runtime/storage/node-disk-lock.ts';
+import { CLOCK } from '@synod/runtime/time/runtime.ts';
 import { syncDirectory } from '../engine/storage/lmdb-environment.ts';
-import { LOCK_FILE, PROCESS_ID_FILE } from '../engine/storage/node-disk-lock.ts';
 import { otherDisksIn } from '../engine/storage/other-disks.ts';
 import type { BackupFile } from '../services/backup/backup-file.ts';
 import { BackupProblem } from '../services/backup/backup-problem.ts';
-import type { FoundedCluster } from './founding-ids.ts';
-import { writeIdentityFile } from './identity-file.ts';
 import { type MemberStorage, openStorage } from './storage.ts';
 
 export interface Restoration extends RestoredMember {

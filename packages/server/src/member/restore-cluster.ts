@@ -17,7 +17,7 @@ import {
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import { namespaceOfGroup, namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
-import { groupDirectory, isGroupName } from '../engine/groups/group-directory.ts';
+import { groupDirectory, isGroupName } from '@synod/runtime/volume/group-directory.ts';
 import type { RestoredPart, RestoreSite, RowRewrite, RowSink } from '../host/contract/backup.ts';
 import type { Capability } from '../host/contract/capability.ts';
 import { BackupProblem } from '../services/backup/backup-problem.ts';

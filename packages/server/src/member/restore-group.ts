@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { groupNumber, JOURNAL_DIRECTORY } from '@synod/consensus';
 import { type BackupFacts, BackupImage, SHIPPED_MODULES } from '@synod/coordination';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
-import { EndRecordingDisk } from '../engine/storage/journal-end.ts';
+import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
+import { EndRecordingDisk } from '@synod/runtime/storage/journal-end.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { GroupPlanting } from '../services/namespaces/namespace-surroundings.ts';
-import type { MemberIdentity } from './identity-file.ts';
 import { beginJournal, fillStore, type JournalOwner } from './restore-backup.ts';
 import { openBackend } from './storage.ts';
 

@@ -2,12 +2,12 @@
 
 import type { Duplex } from 'node:stream';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
-import type { VolumeSpace } from '../base/disk/volume-space.ts';
-import type { ConnectionRefusal } from '../base/log/refusal-log.ts';
+import type { ConnectionRefusal } from '@synod/runtime/log/refusal-log.ts';
+import type { JoinPaces } from '@synod/runtime/start/limits.ts';
+import type { VolumeSpace } from '@synod/runtime/volume/volume-space.ts';
 import type { RunningCapability } from '../host/contract/capability.ts';
 import type { Host } from '../host/host.ts';
 import type { DiscoveryPaces } from './discover-founders.ts';
-import type { JoinPaces } from './join-limits.ts';
 
 export interface RunningMember {
   /** The ports for clients and for peers, in the order of the configuration; 0 for a Unix socket. */

@@ -1,7 +1,12 @@
 /** Starts a member or an observer: opens its storage, and settles who it is. */
 
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
-import type { Log } from '../base/log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import { refuseOutdated } from '@synod/runtime/start/damage.ts';
+import { hasIdentityFile } from '@synod/runtime/start/identity-file.ts';
+import type { SettleOptions } from '@synod/runtime/start/settle-identity.ts';
+import { settleIdentity } from '@synod/runtime/start/settle-identity.ts';
+import { ConfigurationFault } from '@synod/runtime/start/start-failure.ts';
 import { type RecentLog, recentLog } from '../base/log/recent-log.ts';
 import { SlowRequests } from '../base/log/slow-requests.ts';
 import { MemberMetrics } from '../base/metrics/member-metrics.ts';
@@ -9,16 +14,11 @@ import type { Capability } from '../host/contract/capability.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { AssembledMember } from './assembled-member.ts';
 import type { FeatureGates } from './config/feature-gates.ts';
-import { refuseOutdated } from './damage.ts';
 import type { DiscoveryOptions } from './discover-founders.ts';
-import { hasIdentityFile } from './identity-file.ts';
 import { loadProtocols } from './load-protocols.ts';
 import { auditOutput } from './open-audit.ts';
 import { type MemberLife, type RepairHistory, RepairingMember } from './repairing-member.ts';
 import type { MemberTuning, RunningMember } from './running-member.ts';
-import type { SettleOptions } from './settle-identity.ts';
-import { settleIdentity } from './settle-identity.ts';
-import { ConfigurationFault } from './start-failure.ts';
 import { openStorage } from './storage.ts';
 import { takePlaces } from './take-places.ts';
 

@@ -3,18 +3,18 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describeDiskError, JOURNAL_DIRECTORY } from '@synod/consensus';
 import { syncNames } from '@synod/network/files/durable-files.ts';
-import { toDiskError } from '../engine/storage/disk-error.ts';
-import { EndRecordingDisk } from '../engine/storage/journal-end.ts';
-import { claimJournalPlace, type JournalPlace } from '../engine/storage/journal-place.ts';
+import { Damage } from '@synod/runtime/start/damage.ts';
+import { ConfigurationFault, StartFailure } from '@synod/runtime/start/start-failure.ts';
+import { type TakenDirectories, takeDirectories } from '@synod/runtime/start/taken-directories.ts';
+import { toDiskError } from '@synod/runtime/storage/disk-error.ts';
+import { EndRecordingDisk } from '@synod/runtime/storage/journal-end.ts';
+import { claimJournalPlace, type JournalPlace } from '@synod/runtime/storage/journal-place.ts';
+import type { NodeDisk } from '@synod/runtime/storage/node-disk.ts';
+import { LOCK_FILE, PROCESS_ID_FILE } from '@synod/runtime/storage/node-disk-lock.ts';
 import { LmdbBackend, type LmdbBackendOptions, STATE_FILE } from '../engine/storage/lmdb-backend.ts';
-import type { NodeDisk } from '../engine/storage/node-disk.ts';
-import { LOCK_FILE, PROCESS_ID_FILE } from '../engine/storage/node-disk-lock.ts';
 import { describeStoreDamage, describeStoreError, provesDamage } from '../engine/storage/store-error.ts';
 import { prepareStoreFile } from '../engine/storage/store-file.ts';
-import { Damage } from './damage.ts';
 import { finishReplacement } from './replace-identity.ts';
-import { ConfigurationFault, StartFailure } from './start-failure.ts';
-import { type TakenDirectories, takeDirectories } from './taken-directories.ts';
 
 export interface MemberStorage {
   readonly disk: NodeDisk;

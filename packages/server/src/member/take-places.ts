@@ -6,9 +6,9 @@ import { createServer, type Server } from 'node:net';
 import { openPort } from '@synod/network/sockets/open-port.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
+import { cannotListen } from '@synod/runtime/start/cannot-listen.ts';
+import { type TakenDirectories, takeDirectories } from '@synod/runtime/start/taken-directories.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { cannotListen } from './cannot-listen.ts';
-import { type TakenDirectories, takeDirectories } from './taken-directories.ts';
 
 type Places = Pick<
   MemberConfig,

@@ -1,9 +1,9 @@
 /** Reads the keys of web tokens from their files, and checks at the start that they fit the signing method. */
 import { readFile } from 'node:fs/promises';
 import { pemOf } from '@synod/network/tls/pem-file.ts';
+import { ConfigurationFault } from '@synod/runtime/start/start-failure.ts';
 import { type WebTokenKeys, WebTokenKind } from '../host/tokens/web-token-kind.ts';
 import type { TokenOptions } from '../host/tokens/web-token-options.ts';
-import { ConfigurationFault } from './start-failure.ts';
 
 /** @throws ConfigurationFault */
 export async function readWebTokenKeys(

@@ -1,5 +1,5 @@
 /**
- * `synod/testing`: a cluster in memory with simulated time, for the tests of applications. The members, the protocol between them
+ * A cluster in memory with simulated time, for the tests of applications. The members, the protocol between them
  * and the client library are the production code. A cluster opens no socket and touches no file.
  */
 
@@ -16,14 +16,6 @@ import type { StartSimulated } from '../host/contract/simulation.ts';
 import { ELECTION_TIMEOUT_MS, MemoryMember } from './memory-member.ts';
 import { ClientLink, connectOver } from './simulated-socket.ts';
 import { SimulatedTime } from './simulated-time.ts';
-
-export {
-  type CommandRandom,
-  type MachineSimulation,
-  MachineSimulationError,
-  type MachineSimulationReport,
-} from './machines/machine-simulation.ts';
-export { simulateMachine } from './machines/simulate-machine.ts';
 
 export interface SimulationOptions {
   /** How many members the cluster has, from 1 to 9. They are called `m1`, `m2` and so on. 3 by default. */

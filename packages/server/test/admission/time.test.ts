@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { TURN_MS } from '@synod/runtime/time/spare-time.ts';
 import { Admission } from '../../src/base/admission/admission.ts';
 import {
   ACCEPTING_TURNS_MAX,
@@ -12,7 +13,6 @@ import {
   PERIOD_MS,
   TRANSFER_BYTES_A_MS,
 } from '../../src/base/admission/limits.ts';
-import { TURN_MS } from '../../src/base/admission/spare-time.ts';
 import { longRead } from '../../src/host/long-read.ts';
 import { KINDS, SteppedAdmission } from './stepped-admission.ts';
 

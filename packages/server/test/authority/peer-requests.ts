@@ -1,8 +1,8 @@
 /** The table's requests for the port of the peers. */
 import { mock } from 'node:test';
-import { CLUSTER_QUESTION, decodeClusterFacts } from '../../src/engine/transport/cluster-question.ts';
-import { ANSWER_BYTES, decodeAnswer, encodeHello } from '../../src/engine/transport/handshake.ts';
-import { PeerStreams } from '../../src/engine/transport/peer-streams.ts';
+import { CLUSTER_QUESTION, decodeClusterFacts } from '@synod/runtime/transport/cluster-question.ts';
+import { ANSWER_BYTES, decodeAnswer, encodeHello } from '@synod/runtime/transport/handshake.ts';
+import { PeerStreams } from '@synod/runtime/transport/peer-streams.ts';
 import type { Surface } from './authority-table.ts';
 import type { GuardedMember } from './guarded-member.ts';
 

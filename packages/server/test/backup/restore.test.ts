@@ -14,10 +14,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { restoreBackup } from '../../src/member/restore-backup.ts';
 import { BackupFile } from '../../src/services/backup/backup-file.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import { type Ending, TEST_TUNING, TestCluster, TestMember } from '../member/test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };

@@ -14,7 +14,7 @@ import {
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { scratchDirectory } from './synod-process.ts';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 
 const SOURCE = fileURLToPath(new URL('../../src/compile-cache.js', import.meta.url));
 

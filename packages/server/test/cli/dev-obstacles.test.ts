@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { portOf } from '@synod/network/sockets/socket-url.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { devObstacle } from '../../src/cli/dev/dev-obstacles.ts';
 import { memberSpecs } from '../../src/cli/dev/dev-options.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import { TestCluster } from '../member/test-cluster.ts';
 import { freeBasePort } from './synod-process.ts';
 

@@ -11,8 +11,9 @@ import { text } from 'node:stream/consumers';
 import { describe, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { until } from '@synod/network/test/until.ts';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import { FullPipe } from './full-pipe.ts';
-import { freeBasePort, MAIN_FILE, portIfFree, SynodProcess, scratchDirectory } from './synod-process.ts';
+import { freeBasePort, MAIN_FILE, portIfFree, SynodProcess } from './synod-process.ts';
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
 

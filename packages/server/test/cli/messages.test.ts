@@ -1,8 +1,9 @@
 /** What `synod` says when it cannot go on: one line, and no password. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import { withoutPasswords } from '../../src/base/log/disclosure.ts';
-import { run, scratchDirectory } from './synod-process.ts';
+import { run } from './synod-process.ts';
 
 test('passwords are hidden in URLs, also in malformed ones', () => {
   for (const [given, shown] of [

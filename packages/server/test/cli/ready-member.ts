@@ -1,6 +1,8 @@
 /** Starts a single member as a process of `synod start`, on free ports. */
+
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import type { Ending } from '../member/test-cluster.ts';
-import { freeBasePort, SynodProcess, scratchDirectory } from './synod-process.ts';
+import { freeBasePort, SynodProcess } from './synod-process.ts';
 
 export function flags(directory: string, port: number): string[] {
   const [client, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${port + 1}`];

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import { ready } from './ready-member.ts';
-import { run, scratchDirectory } from './synod-process.ts';
+import { run } from './synod-process.ts';
 
 interface StartReport {
   /** URLs of files and names of built-in modules, in loading order. */

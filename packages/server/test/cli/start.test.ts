@@ -7,10 +7,11 @@ import { readFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import { READY_MESSAGE } from '../../src/terminal/process/notify-parent.ts';
 import { FullPipe } from './full-pipe.ts';
 import { flags, ready } from './ready-member.ts';
-import { freeBasePort, MAIN_FILE, SynodProcess, scratchDirectory } from './synod-process.ts';
+import { freeBasePort, MAIN_FILE, SynodProcess } from './synod-process.ts';
 
 interface Line {
   readonly level: string;

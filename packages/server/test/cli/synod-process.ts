@@ -1,10 +1,7 @@
 /** `synod` as a child process: its output line by line, and how it ends. Stopped when the test ends. */
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '@synod/network/test/free-ports.ts';
@@ -89,12 +86,6 @@ export function run(
   environment?: Readonly<Record<string, string>>,
 ): Promise<Ending> {
   return new SynodProcess(test, args, environment).ended;
-}
-
-export function scratchDirectory(test: TestEnding): string {
-  const directory = mkdtempSync(join(tmpdir(), 'synod-cli-'));
-  test.after(() => rmSync(directory, { recursive: true, force: true }));
-  return directory;
 }
 
 /** A base port for `synod dev` whose ports are all free at this moment. */

@@ -8,7 +8,8 @@ import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { brotliDecompressSync } from 'node:zlib';
-import { freeBasePort, run, SynodProcess, scratchDirectory } from '../cli/synod-process.ts';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
+import { freeBasePort, run, SynodProcess } from '../cli/synod-process.ts';
 
 const DATA = fileURLToPath(new URL('data-of-0be2171', import.meta.url));
 const LIMIT = { timeout: 300_000 };

@@ -1,7 +1,7 @@
 /** The flags of the discovery service, on the command line and in a file. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { founderId } from '../../src/member/founding-ids.ts';
+import { founderId } from '@synod/runtime/start/founding-ids.ts';
 import { accepted, refused } from './read.ts';
 
 const SERVICE = '--discovery-token t --discovery-endpoints http://a:1,b:2,https://c:3';

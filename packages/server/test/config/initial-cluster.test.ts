@@ -1,8 +1,8 @@
 /** `--initial-cluster`: the founding members, their IDs, and errors. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { foundedClusterId, founderId } from '@synod/runtime/start/founding-ids.ts';
 import fc from 'fast-check';
-import { foundedClusterId, founderId } from '../../src/member/founding-ids.ts';
 import { accepted, refused } from './read.ts';
 
 const THREE = 'm1=http://127.0.0.1:2380,m2=http://127.0.0.1:2390,m3=http://127.0.0.1:2400';

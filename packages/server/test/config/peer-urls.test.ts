@@ -1,7 +1,7 @@
 /** Peer URLs in clients' requests. The results are those of etcd 3.7. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readPeerUrls } from '../../src/base/flags/urls.ts';
+import { readPeerUrls } from '@synod/runtime/addresses/urls.ts';
 
 test('URLs are normalized and sorted, and duplicates are kept', () => {
   assert.deepEqual(readPeerUrls(['http://b:1', 'HTTP://a:1 ']), ['http://a:1', 'http://b:1']);

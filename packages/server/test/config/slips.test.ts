@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { test } from 'node:test';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import { readValue, textFlag } from '../../src/terminal/commands/flags.ts';
-import { scratchDirectory } from '../cli/synod-process.ts';
 import { accepted, refused, warnings } from './read.ts';
 
 const inFile = (f: string) => ['--config-file f', { files: { f } }] as const;

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import { CAPABILITY_CLIENTS } from './capability-clients.ts';
 import { checkContract } from './contract.ts';
 

@@ -4,12 +4,12 @@ import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { MIB } from '@synod/runtime/volume/limits.ts';
+import { RESERVE_FILE, ReserveFile, releaseReserveIfFull } from '@synod/runtime/volume/reserve-file.ts';
+import { floorOf } from '@synod/runtime/volume/volume-space.ts';
 import { DiskFloor } from '../../src/base/disk/disk-floor.ts';
 import { TOLD_LIFE_MS } from '../../src/base/disk/limits.ts';
-import { RESERVE_FILE, ReserveFile, releaseReserveIfFull } from '../../src/base/disk/reserve-file.ts';
 import { StoreShrinker } from '../../src/base/disk/store-shrinker.ts';
-import { MIB } from '../../src/base/disk/volume-limits.ts';
-import { floorOf } from '../../src/base/disk/volume-space.ts';
 import { diskFindings } from '../../src/member/member-disk.ts';
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };

@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { until } from '@synod/network/test/until.ts';
-import { MIB } from '../../src/base/disk/volume-limits.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
+import { MIB } from '@synod/runtime/volume/limits.ts';
 import { GroupDisk } from '../../src/engine/groups/group-disk.ts';
 import type { Host } from '../../src/host/host.ts';
 import { DoorClient } from '../capabilities/files/door-client.ts';
 import { SETTINGS, untilOutcome } from '../capabilities/files/served-doors.ts';
 import { ANY_PORT, clientAt, queueMember } from '../capabilities/queues/queue-member.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import { PATIENT, TestCluster, type TestMember } from '../member/test-cluster.ts';
 
 const put = ({ running }: TestMember, value: string) =>

@@ -6,7 +6,7 @@ import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { UncachedWriter } from '../../src/base/disk/uncached-writer.ts';
+import { UncachedWriter } from '@synod/runtime/volume/uncached-writer.ts';
 
 for (const [offset, where] of [
   [0, 'from their start'],

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { statfsSync } from 'node:fs';
 import { test } from 'node:test';
-import { floorOf, spaceIn } from '../../src/base/disk/volume-space.ts';
+import { floorOf, spaceIn } from '@synod/runtime/volume/volume-space.ts';
 
 test('a file system that reports no size has room', () => {
   const space = spaceIn({ ...statfsSync('.'), blocks: 0, bavail: 0, files: 0, ffree: 0 });

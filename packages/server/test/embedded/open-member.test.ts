@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freePorts } from '@synod/network/test/free-ports.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { connect, InvalidError } from '@synod/sdk';
 import { type EmbeddedMember, type MemberOptions, openMember } from '../../src/embedded/open-member.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 
 function directory(context: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), 'synod-embedded-'));

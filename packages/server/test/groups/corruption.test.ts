@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { persistently, until } from '@synod/network/test/until.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { counterModule } from '../../../simulator/test/toy-module/counter-module.ts';
 import type { GroupState } from '../../src/engine/groups/groups-api.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { CAPABILITY_CLIENTS } from '../contract/capability-clients.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import { type ClusterOptions, TestCluster, type TestMember } from '../member/test-cluster.ts';
 
 const LIMIT = { timeout: 120_000 };

@@ -9,12 +9,12 @@ import { describe, type Mock, type TestContext, test } from 'node:test';
 import { memberId } from '@synod/consensus';
 import { MembershipKeeper } from '@synod/coordination/service/membership-keeper.ts';
 import { until } from '@synod/network/test/until.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { counterModule } from '../../../simulator/test/toy-module/counter-module.ts';
 import { rebuild } from '../../src/cli/rebuild.ts';
 import type { GroupState } from '../../src/engine/groups/groups-api.ts';
 import type { Host } from '../../src/host/host.ts';
 import { segmentOf } from '../member/damaged-files.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import { type ClusterOptions, TestCluster, type TestMember } from '../member/test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { persistently, until } from '@synod/network/test/until.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { BLOBS } from '../../src/capabilities/files/backup/blob-record.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { temporaryDirectory } from '../backup/test-backups.ts';
 import { SETTINGS } from '../capabilities/files/served-doors.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { CAPABILITY_CLIENTS } from '../contract/capability-clients.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import { TestCluster, type TestMember } from '../member/test-cluster.ts';
 
 const LIMIT = { timeout: 180_000 };

@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { until } from '@synod/network/test/until.ts';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
-import { SynodProcess, scratchDirectory } from '../cli/synod-process.ts';
+import { SynodProcess } from '../cli/synod-process.ts';
 
 test('HE1: health reports a store and a journal that hang, and SIGTERM ends the member', async (t) => {
   const directory = scratchDirectory(t);

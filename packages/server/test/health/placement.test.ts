@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { persistently } from '@synod/network/test/until.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import type { Host } from '../../src/host/host.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { CAPABILITY_CLIENTS } from '../contract/capability-clients.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import { TestCluster, type TestMember } from '../member/test-cluster.ts';
 
 const address = ({ running }: TestMember): string => `127.0.0.1:${running!.clientPorts[0]}`;

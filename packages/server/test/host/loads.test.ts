@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import { Admission } from '../../src/base/admission/admission.ts';
-import { MetricFamilies } from '../../src/base/metrics/families.ts';
 import { HealthChecks } from '../../src/host/health.ts';
 import { Loads } from '../../src/host/loads.ts';
 

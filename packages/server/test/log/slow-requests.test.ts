@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { ALL_AFTER, type Command, key, leaseId, putCommand, revision } from '@synod/coordination';
+import type { LogFacts } from '@synod/runtime/log/log.ts';
 import { EVERYTHING } from '../../../coordination/test/keys/keyspace/everything.ts';
-import type { LogFacts } from '../../src/base/log/log.ts';
 import { commandText, rangeText } from '../../src/base/log/request-text.ts';
 import { SlowRequests } from '../../src/base/log/slow-requests.ts';
 import { TestCluster } from '../member/test-cluster.ts';

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { WIRE_RPCS } from '@synod/client/test/wire/wire-tables.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { ACCESS } from '../../src/capabilities/keys/access.ts';
 import { AuthClient, bytes, tokenOf } from './auth-client.ts';
-import { PROTOCOLS } from './protocols.ts';
 import { TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };

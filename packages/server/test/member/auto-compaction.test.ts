@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PROTOCOLS } from './protocols.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const KEPT_MS = 300;

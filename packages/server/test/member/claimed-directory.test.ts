@@ -6,13 +6,13 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
+import { foundedClusterId, founderId } from '@synod/runtime/start/founding-ids.ts';
+import { StartFailure } from '@synod/runtime/start/start-failure.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
-import { foundedClusterId, founderId } from '../../src/member/founding-ids.ts';
-import { StartFailure } from '../../src/member/start-failure.ts';
 import { startMember } from '../../src/member/start-member.ts';
 import { EtcdClient } from './etcd-client.ts';
-import { PROTOCOLS } from './protocols.ts';
 import { type Ending, logInto, TEST_TUNING, TestCluster } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
-import { PROTOCOLS } from './protocols.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { run as runInProcess } from '../cli/client/recorded-terminal.ts';
 import { run } from '../cli/synod-process.ts';
-import { PROTOCOLS } from './protocols.ts';
 import { loseStore, tamperWith } from './tampered-store.ts';
 import { type ClusterOptions, type Ending, TestCluster, type TestMember } from './test-cluster.ts';
 

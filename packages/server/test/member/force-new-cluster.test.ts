@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
-import { PROTOCOLS } from './protocols.ts';
 import { TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { beginEmptyAt } from '@synod/coordination/state/meta-row.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { createDataDirectory, fillStore } from '../../src/member/restore-backup.ts';
-import { PROTOCOLS } from './protocols.ts';
 import { TEST_TUNING, TestCluster, type TestMember } from './test-cluster.ts';
 
 const FIRST = 2 ** 32 - 40;

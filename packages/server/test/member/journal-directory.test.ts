@@ -5,10 +5,10 @@ import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, unlinkSync } fr
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
+import { StartFailure } from '@synod/runtime/start/start-failure.ts';
+import { OWNER_FILE, PLACE_FILE } from '@synod/runtime/storage/journal-place.ts';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
-import { OWNER_FILE, PLACE_FILE } from '../../src/engine/storage/journal-place.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
-import { StartFailure } from '../../src/member/start-failure.ts';
 import { startMember } from '../../src/member/start-member.ts';
 import { EtcdClient } from './etcd-client.ts';
 import { logInto, TEST_TUNING, TestCluster } from './test-cluster.ts';

@@ -1,7 +1,7 @@
 /** The warning of a member without a leader names the peers that it cannot reach, with their names and addresses. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { LogFacts } from '../../src/base/log/log.ts';
+import type { LogFacts } from '@synod/runtime/log/log.ts';
 import { memberObserver } from '../../src/member/events.ts';
 
 test('the warning has the time, what to do, and the unreachable peers', () => {

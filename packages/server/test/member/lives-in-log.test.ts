@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Entry, encodeEnvelope, epoch, logIndex } from '@synod/consensus';
-import { livesInLog } from '../../src/member/awaiting-state.ts';
+import { livesInLog } from '@synod/runtime/start/awaiting-state.ts';
 
 const A = '000000000000000a';
 const B = '000000000000000b';

@@ -10,9 +10,9 @@ import { ProtobufWriter } from '@synod/client/protobuf/writer.ts';
 import { LOCAL_SIGN_IN_HEADER } from '@synod/client/sign-in.ts';
 import { connectGrpc } from '@synod/network/grpc/client.ts';
 import { until } from '@synod/network/test/until.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { AuthClient, bytes, tokenOf } from './auth-client.ts';
-import { PROTOCOLS } from './protocols.ts';
 import { TestCluster, type TestMember } from './test-cluster.ts';
 
 const INVALID = 'etcdserver: invalid auth token';

@@ -1,7 +1,7 @@
 /** Runs a member in its own process, for tests that kill or freeze it. It gets the configuration, and reports its log and ports. */
 
 import { deserialize } from 'node:v8';
-import type { LogFacts } from '../../src/base/log/log.ts';
+import type { LogFacts } from '@synod/runtime/log/log.ts';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import type { RunningMember } from '../../src/member/running-member.ts';
 import { startMember } from '../../src/member/start-member.ts';

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eventually } from '@synod/network/test/until.ts';
-import { PROTOCOLS } from './protocols.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };

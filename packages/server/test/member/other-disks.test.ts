@@ -4,9 +4,9 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, lstatSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { writeIdentityFile } from '../../src/member/identity-file.ts';
+import { writeIdentityFile } from '@synod/runtime/start/identity-file.ts';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import { beginReplacement, finishReplacement } from '../../src/member/replace-identity.ts';
-import { scratchDirectory } from '../cli/synod-process.ts';
 
 const memberId = '1'.repeat(16);
 const founders = [{ id: memberId, name: 'a', peerUrls: ['http://a:1'], clientUrls: [], isLearner: false }];

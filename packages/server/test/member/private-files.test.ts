@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { PROCESS_ID_FILE } from '../../src/engine/storage/node-disk-lock.ts';
+import { PROCESS_ID_FILE } from '@synod/runtime/storage/node-disk-lock.ts';
 import { TestCluster } from './test-cluster.ts';
 
 /** The paths that other users may access. Scripts read the process id, so that one is allowed. */

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
-import { PROTOCOLS } from './protocols.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { TestCluster, type TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };

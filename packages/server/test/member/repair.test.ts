@@ -7,10 +7,10 @@ import { describe, type TestContext, test } from 'node:test';
 import { replacementId } from '@synod/coordination';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { persistently } from '@synod/network/test/until.ts';
-import { readIdentityFile } from '../../src/member/identity-file.ts';
+import { readIdentityFile } from '@synod/runtime/start/identity-file.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { AuthClient } from './auth-client.ts';
 import { editFile, flipText, keepCopy, pathIn, segmentOf } from './damaged-files.ts';
-import { PROTOCOLS } from './protocols.ts';
 import { type ClusterOptions, PATIENT, TestCluster, TestMember } from './test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };

@@ -8,10 +8,10 @@ import { type TestContext, test } from 'node:test';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
+import { StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import { rebuild } from '../../src/cli/rebuild.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
-import { StartFailure } from '../../src/member/start-failure.ts';
 import { startMember } from '../../src/member/start-member.ts';
 import { logInto, TEST_TUNING, TestCluster } from './test-cluster.ts';
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
-import { PROTOCOLS } from './protocols.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { TestCluster } from './test-cluster.ts';
 
 /** The store is committed ten times a second, so the latest writes are only in the journal when the members are killed. */

@@ -4,10 +4,10 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { persistently } from '@synod/network/test/until.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { clientOf } from '../capabilities/consul/consul-client.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { CAPABILITY_CLIENTS } from '../contract/capability-clients.ts';
-import { PROTOCOLS } from './protocols.ts';
 import { TestCluster, type TestMember } from './test-cluster.ts';
 
 const files = CAPABILITY_CLIENTS['files']!;

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { tableEncode } from '@synod/client/test/wire/table-codec.ts';
 import { untilReading } from '@synod/network/test/until.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { TestCluster, type TestMember } from '../member/test-cluster.ts';
 import { samplesIn } from './metric-world.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MetricFamilies } from '../../src/base/metrics/families.ts';
+import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import { addLoopLag } from '../../src/base/metrics/loop-lag.ts';
 
 test('a blocked loop shows as lag, until the next scrape', async () => {

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memberId } from '@synod/consensus';
-import type { LogFacts } from '../../src/base/log/log.ts';
+import type { LogFacts } from '@synod/runtime/log/log.ts';
+import { replicaObserver } from '@synod/runtime/log/replica-log.ts';
 import { memberObserver, transportObserver } from '../../src/member/events.ts';
-import { replicaObserver } from '../../src/member/replica-log.ts';
 
 const PEER = memberId('00000000000000bb');
 

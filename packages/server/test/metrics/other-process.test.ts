@@ -1,7 +1,7 @@
 /** The rows of a worker on its member's page. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MetricFamilies } from '../../src/base/metrics/families.ts';
+import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 
 test('another process writes its rows in steps, and they join the family of the same name', async () => {
   const [member, worker] = [new MetricFamilies(() => {}), new MetricFamilies(() => {})];

@@ -1,8 +1,8 @@
 /** Although Prometheus's library is loaded in parts, a member reports all of its metrics about the process. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import { collectDefaultMetrics, Registry } from 'prom-client';
-import { MetricFamilies } from '../../src/base/metrics/families.ts';
 import { addProcessMetrics } from '../../src/base/metrics/process-metrics.ts';
 
 test('all names and types of Prometheus’s library are present', () => {

@@ -1,6 +1,7 @@
 /** Pages of metrics without a port. */
+
+import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import { Admission } from '../../src/base/admission/admission.ts';
-import { MetricFamilies } from '../../src/base/metrics/families.ts';
 import { MetricsPage, SCRAPE } from '../../src/base/metrics/metrics-page.ts';
 
 export async function scraped(page: MetricsPage): Promise<string> {

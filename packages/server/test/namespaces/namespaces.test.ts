@@ -6,10 +6,10 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { eventually, until } from '@synod/network/test/until.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { backUp, endpointOf, restoredCluster, temporaryDirectory } from '../backup/test-backups.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { EtcdClient } from '../member/etcd-client.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import { TestCluster, type TestMember } from '../member/test-cluster.ts';
 import {
   assertRefused,

@@ -11,10 +11,10 @@ import { type ConnectionOptions, connect } from 'node:tls';
 import { hasManyLoopbacks, NEEDS_LOOPBACKS } from '@synod/network/test/system-needs.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { until } from '@synod/network/test/until.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { OPCODE } from '../../src/capabilities/zookeeper/records/opcodes.ts';
 import { REQUESTS } from '../../src/capabilities/zookeeper/records/records.ts';
 import { FrameClient } from '../capabilities/zookeeper/frame-client.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import { TestCluster, type TestMember } from '../member/test-cluster.ts';
 import {
   assertRefused,

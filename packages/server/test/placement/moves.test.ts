@@ -6,7 +6,7 @@ import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MEMBER_CALLER } from '@synod/coordination';
 import { persistently, until, untilReading } from '@synod/network/test/until.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { LIMIT } from '../recovery/counting-cluster.ts';
 import { hasStore, placedCounters } from './placed-counters.ts';
 

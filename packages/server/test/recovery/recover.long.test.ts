@@ -6,9 +6,9 @@ import { describe, test } from 'node:test';
 import { allMembers } from '@synod/consensus';
 import { SURVIVOR } from '@synod/coordination/control/recovery/survivor.ts';
 import { persistently, until } from '@synod/network/test/until.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { DoorClient } from '../capabilities/files/door-client.ts';
 import { SETTINGS, untilOutcome } from '../capabilities/files/served-doors.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import type { TestMember } from '../member/test-cluster.ts';
 import { countingCluster, LIMIT, namesAt, synod } from './counting-cluster.ts';
 

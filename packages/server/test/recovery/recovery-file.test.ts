@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import { recoveryFile } from '../../src/services/control/recovery-file.ts';
-import { scratchDirectory } from '../cli/synod-process.ts';
 
 const FIRST = { lost: ['00000000000000a1'], orders: [] };
 const SECOND = { ...FIRST, outdated: [{ group: { name: 'files', number: 2, founders: [] } }] };

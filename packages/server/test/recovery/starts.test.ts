@@ -7,8 +7,8 @@ import { describe, test } from 'node:test';
 import { RecoveryRecord } from '@synod/coordination/control/recovery/recovery-record.ts';
 import { Relay } from '@synod/network/test/relay.ts';
 import { persistently, until } from '@synod/network/test/until.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { recoveryFile } from '../../src/services/control/recovery-file.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import type { TestMember } from '../member/test-cluster.ts';
 import { countingCluster, LIMIT, listed, namesAt, synod } from './counting-cluster.ts';
 

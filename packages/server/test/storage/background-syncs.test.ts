@@ -5,8 +5,8 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { TABLE } from '@synod/coordination';
+import { NodeDisk } from '@synod/runtime/storage/node-disk.ts';
 import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
-import { NodeDisk } from '../../src/engine/storage/node-disk.ts';
 import { temporaryDirectory } from '../backup/test-backups.ts';
 
 /** Only the syncs in the background use a FileHandle. */

@@ -8,8 +8,8 @@ import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { CertificateFolder, type Issued, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { clientAt } from '../member/client-at.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import { TestCluster, type TestMember } from '../member/test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };

@@ -9,10 +9,10 @@ import { type TestContext, test } from 'node:test';
 import { connect } from 'node:tls';
 import { RPC } from '@synod/client/rpc.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { accepted } from '../config/read.ts';
 import { clientAt } from '../member/client-at.ts';
-import { PROTOCOLS } from '../member/protocols.ts';
 import { TestCluster, type TestMember } from '../member/test-cluster.ts';
 
 const LIMIT = { timeout: 300_000 };

@@ -11,7 +11,7 @@ export const ORDERS_PACKAGES = join(CACHE, 'orders');
 
 const SOURCES: Readonly<Record<string, string>> = {
   synod: join(ROOT, 'packages/sdk/src/index.ts'),
-  'synod/testing': join(ROOT, 'packages/server/src/testing/simulated-cluster.ts'),
+  'synod/testing': join(ROOT, 'packages/entries/src/testing.ts'),
 };
 
 export function installExamplePackages(): void {

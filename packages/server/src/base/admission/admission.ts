@@ -7,6 +7,7 @@ import type { ServerResponse } from 'node:http';
 import { acceptedCount } from '@synod/network/sockets/open-port.ts';
 import { SYSTEM_CLOCK, type TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { afterPromises, atTurnEnd } from '@synod/network/timers/turn-end.ts';
+import type { TurnClock } from '@synod/runtime/time/spare-time.ts';
 import { ByteBudget } from './byte-budget.ts';
 import { Lanes, type LoadTables, type RequestKind } from './lanes.ts';
 import {
@@ -18,7 +19,6 @@ import {
   UNDER_WAY_SHARE,
 } from './limits.ts';
 import { LongAnswers } from './long-answers.ts';
-import type { TurnClock } from './spare-time.ts';
 import { Turns } from './turns.ts';
 import { Work, type WorkParts } from './work.ts';
 import { WriteWindows } from './write-windows.ts';

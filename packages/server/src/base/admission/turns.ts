@@ -3,10 +3,10 @@
  * beyond the budget wait in their lanes, and take fair turns by the time that they have used.
  */
 
+import type { TurnClock } from '@synod/runtime/time/spare-time.ts';
+import { TURN_MS } from '@synod/runtime/time/spare-time.ts';
 import type { LaneJob, Lanes, RequestLane } from './lanes.ts';
 import { ACCEPTING_TURNS_MAX } from './limits.ts';
-import type { TurnClock } from './spare-time.ts';
-import { TURN_MS } from './spare-time.ts';
 
 export class Turns {
   waitingCount = 0;

@@ -1,12 +1,12 @@
 /** One request of a client, from its arrival to its end. Whatever it costs in time or memory goes through here. */
 
 import type { PartSink } from '@synod/network/sockets/part-sink.ts';
+import type { TurnClock } from '@synod/runtime/time/spare-time.ts';
+import { SPARE_TIME } from '@synod/runtime/time/spare-time.ts';
 import type { ByteBudget, ByteHolding, LimitedWait } from './byte-budget.ts';
 import type { Lanes, RequestKind, RequestLane, RequestOrigin } from './lanes.ts';
 import { OPERATION_WEIGHT, REQUEST_BYTES, SMALL_BYTES, TRANSFER_BYTES_A_MS } from './limits.ts';
 import type { AnswerPlan, AnswerReader, Build, LongAnswer, LongAnswers } from './long-answers.ts';
-import type { TurnClock } from './spare-time.ts';
-import { SPARE_TIME } from './spare-time.ts';
 import type { Turns } from './turns.ts';
 import { BUSY, CLIENT_GONE, WorkRefusal } from './work-refusal.ts';
 import type { WindowedWrite, WriteWindows } from './write-windows.ts';

@@ -7,6 +7,7 @@
  */
 
 import { assert } from '@synod/consensus';
+import type { TurnClock } from '@synod/runtime/time/spare-time.ts';
 import { FairShare } from './fair-share.ts';
 import type { RequestLane } from './lanes.ts';
 import {
@@ -17,7 +18,6 @@ import {
   WINDOW_WEIGHT_USUAL,
   WRITE_DELAY_MS,
 } from './limits.ts';
-import type { TurnClock } from './spare-time.ts';
 
 export class WriteWindows {
   private readonly clock: TurnClock;

@@ -4,7 +4,15 @@
  */
 import { statSync } from 'node:fs';
 import { stat, statfs } from 'node:fs/promises';
-import type { Log } from '../log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import { ReserveFile, reserveBytesOf } from '@synod/runtime/volume/reserve-file.ts';
+import {
+  floorOf,
+  mebibytes,
+  spaceIn,
+  spaceNow,
+  type VolumeSpace,
+} from '@synod/runtime/volume/volume-space.ts';
 import type { DiskFigures, HostDisk } from './disk-api.ts';
 import {
   AMPLE_BYTES,
@@ -17,8 +25,6 @@ import {
   TOLD_LIFE_MS,
   WRITE_AMPLIFICATION,
 } from './limits.ts';
-import { ReserveFile, reserveBytesOf } from './reserve-file.ts';
-import { floorOf, mebibytes, spaceIn, spaceNow, type VolumeSpace } from './volume-space.ts';
 
 export const DISK_REMEDY =
   'Delete data (purge queues, delete files, drop tables, delete and compact keys), or enlarge the disk. Writes resume by themselves.';

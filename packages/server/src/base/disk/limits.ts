@@ -1,5 +1,5 @@
 /** Limits and intervals of the floor of free disk (docs/operate/disk.md). */
-import { MIB } from './volume-limits.ts';
+import { MIB } from '@synod/runtime/volume/limits.ts';
 
 /** A volume is near its floor with less than this many times the floor free. */
 export const NEAR_FACTOR = 2;

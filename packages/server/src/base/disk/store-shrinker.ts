@@ -1,6 +1,6 @@
 /** A store keeps the pages of deleted rows. Near the floor, this gives them back to the file system. */
 import type { Backend } from '@synod/coordination';
-import type { Log } from '../log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
 import type { DiskFigures } from './disk-api.ts';
 import { NEAR_FACTOR, SHRINK_PAUSE_MS } from './limits.ts';
 

@@ -2,11 +2,11 @@
 
 import { isIP } from 'node:net';
 import { hostOf, socketPathOf } from '@synod/network/sockets/socket-url.ts';
+import { readUrl } from '@synod/runtime/addresses/urls.ts';
 import { parseDuration } from '../go-values/durations.ts';
 import { parseWholeNumber } from '../go-values/whole-numbers.ts';
 import { refuse } from './config-problem.ts';
 import type { GivenValue } from './flag-table.ts';
-import { readUrl } from './urls.ts';
 
 const TRUE = new Set(['1', 't', 'T', 'TRUE', 'true', 'True']);
 const FALSE = new Set(['0', 'f', 'F', 'FALSE', 'false', 'False']);

@@ -3,11 +3,11 @@
  * terminal. Uses pino.
  */
 import { createRequire } from 'node:module';
+import type { Log } from '@synod/runtime/log/log.ts';
 import pino from 'pino';
 import type { PrettyOptions } from 'pino-pretty';
 import { withoutPasswords } from './disclosure.ts';
 import { DESCRIPTORS, openLineOutput } from './line-output.ts';
-import type { Log } from './log.ts';
 
 /** etcd's log options. Panic and fatal lines both come just before the process ends. */
 export interface LogConfig {

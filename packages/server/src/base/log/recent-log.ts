@@ -1,7 +1,8 @@
 /** A log that keeps its last lines for `synod debug`, without what that must not disclose. */
+
+import type { Log, LogFacts } from '@synod/runtime/log/log.ts';
 import { disclosed, disclosedText } from './disclosure.ts';
 import { RECENT_LINES_MAX } from './limits.ts';
-import type { Log, LogFacts } from './log.ts';
 
 /** The fact of a line that another program has written. It is not kept, because it may quote any data. */
 export const WRITTEN_BY = 'written-by';

@@ -1,8 +1,8 @@
 /** Logs slow requests with their duration, as etcd does, but limits similar lines on a busy member. */
 import type { RangeQuery, StateCommand } from '@synod/coordination';
-import type { Log } from './log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import { Thinning } from '@synod/runtime/log/thinning.ts';
 import { commandText, rangeText } from './request-text.ts';
-import { Thinning } from './thinning.ts';
 
 export interface SlowRequestBounds {
   /** The time to apply an entry or to answer a range; `--warning-apply-duration`. */

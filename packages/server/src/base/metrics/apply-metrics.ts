@@ -1,8 +1,8 @@
 /** How long the state machine takes to apply entries, and which leases it grants and ends. */
 import type { CommandResult, LeaseChange, MachineObserver, StateCommand } from '@synod/coordination';
+import { Distribution, Distributions, doubling, type Labels } from '@synod/runtime/metrics/distribution.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { SlowRequests } from '../log/slow-requests.ts';
-import { Distribution, Distributions, doubling, type Labels } from './distribution.ts';
-import type { MetricFamilies } from './families.ts';
 import { requestName } from './request-names.ts';
 
 /** In seconds: a tenth of a millisecond to about a minute. */

@@ -1,7 +1,7 @@
 /** How long the disk takes for the journal, the store and the files of snapshots. */
 import type { ReplicaEvent } from '@synod/consensus';
-import { DISK_BOUNDS, Distribution, doubling } from './distribution.ts';
-import type { MetricFamilies } from './families.ts';
+import { DISK_BOUNDS, Distribution, doubling } from '@synod/runtime/metrics/distribution.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 
 const DEFRAGMENTATION_BOUNDS = doubling(0.1, 13);
 const VIEW_BOUNDS = doubling(0.01, 17);

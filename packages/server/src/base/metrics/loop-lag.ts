@@ -3,7 +3,7 @@
  * it needs a short one, which would wake an idle member a hundred times a second.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import type { MetricFamilies } from './families.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 
 const INTERVAL_MS = 100;
 

@@ -3,11 +3,11 @@
  * made when the page is scraped.
  */
 import type { CoordinationMember, KeyspaceTally } from '@synod/coordination';
+import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { Registry } from 'prom-client';
 import type { SlowRequests } from '../log/slow-requests.ts';
 import { ApplyMetrics } from './apply-metrics.ts';
 import { DiskMetrics } from './disk-metrics.ts';
-import { MetricFamilies } from './families.ts';
 import { MetricsPage } from './metrics-page.ts';
 import { PeerMetrics, type PeerSources, type SnapshotSource } from './peer-metrics.ts';
 import { addProcessMetrics } from './process-metrics.ts';

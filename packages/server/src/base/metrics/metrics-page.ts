@@ -3,11 +3,11 @@
 import type { ServerResponse } from 'node:http';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { sinkOf } from '@synod/network/sockets/part-sink.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { RequestKind } from '../admission/lanes.ts';
 import type { AnswerSteps, LongAnswer } from '../admission/long-answers.ts';
 import type { Work } from '../admission/work.ts';
 import { WorkRefusal } from '../admission/work-refusal.ts';
-import type { MetricFamilies } from './families.ts';
 
 export const SCRAPE: RequestKind = { name: 'metrics' };
 

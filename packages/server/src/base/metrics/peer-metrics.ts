@@ -1,7 +1,13 @@
 /** Traffic between this member and the others: bytes, round trips, snapshots and failures. */
 import type { ReplicaEvent } from '@synod/consensus';
-import { Counts, type Distribution, Distributions, doubling, type Labels } from './distribution.ts';
-import type { MetricFamilies } from './families.ts';
+import {
+  Counts,
+  type Distribution,
+  Distributions,
+  doubling,
+  type Labels,
+} from '@synod/runtime/metrics/distribution.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 
 const ROUND_TRIP_BOUNDS = doubling(0.0001, 16);
 const SNAPSHOT_BOUNDS = doubling(0.1, 10);

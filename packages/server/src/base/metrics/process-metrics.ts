@@ -1,6 +1,6 @@
 /** The process's files, network and memory as Linux reports them. Prometheus's library adds what it knows itself. */
 import { readdirSync, readFileSync } from 'node:fs';
-import type { MetricFamilies } from './families.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import { addLoopLag } from './loop-lag.ts';
 
 /** Go's client of Prometheus reports this number if there is no limit. */

@@ -1,9 +1,9 @@
 /** How long requests take from their arrival at the service to their answer, and how long background work takes. */
 import type { MemberMeasurements, RangeQuery, StateCommand } from '@synod/coordination';
+import { DISK_BOUNDS, Distribution, Distributions, doubling } from '@synod/runtime/metrics/distribution.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { SlowRequests } from '../log/slow-requests.ts';
 import { APPLY_BOUNDS } from './apply-metrics.ts';
-import { DISK_BOUNDS, Distribution, Distributions, doubling } from './distribution.ts';
-import type { MetricFamilies } from './families.ts';
 import { requestName } from './request-names.ts';
 
 /** In seconds: a hundredth of a second to some minutes. */

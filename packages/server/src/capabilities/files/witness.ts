@@ -6,7 +6,7 @@ import { IDENTITY } from '@synod/coordination/files/blobs/blob-shelf.ts';
 import type { StoreView } from '@synod/coordination/files/blobs/disk-watch.ts';
 import { haveLastCopy, isMemberNeeded } from '@synod/coordination/files/blobs/store-health.ts';
 import { filesModule } from '@synod/coordination/files/state/files-module.ts';
-import { groupDirectory } from '../../engine/groups/group-directory.ts';
+import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import type { GroupState } from '../../engine/groups/groups-api.ts';
 import { refuseOwnData } from '../../host/contract/witness.ts';
 import type { BasicHost, Protocol } from '../../host/host.ts';

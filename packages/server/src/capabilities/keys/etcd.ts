@@ -6,7 +6,7 @@ import { OWN_CALL } from '@synod/client/own-calls.ts';
 import { SERVICE_CALLS } from '@synod/client/service-records.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { StatusCode } from '@synod/network/grpc/status.ts';
-import { readPeerUrls } from '../../base/flags/urls.ts';
+import { readPeerUrls } from '@synod/runtime/addresses/urls.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import type { Host } from '../../host/host.ts';
 import { HttpRoutes } from '../../host/http/http-routes.ts';

@@ -1,7 +1,7 @@
 /** This member's PostgreSQL, as its metrics describe it. The dashboard never connects to the database, which has users of its own. */
 
 import type { DatabaseVitals } from '@synod/dashboard/glance/glance.ts';
-import type { MetricFamilies } from '../../base/metrics/families.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { DashboardPart } from '../../host/contract/capability.ts';
 import type { Host } from '../../host/host.ts';
 import { metricRows } from '../../services/dashboard/history/load-history.ts';

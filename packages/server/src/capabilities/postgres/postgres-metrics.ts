@@ -1,5 +1,5 @@
 /** The metrics of a member's PostgreSQL (docs/use/postgres.md). */
-import type { MetricFamilies } from '../../base/metrics/families.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import { archiveBytes } from './log/archive-image.ts';
 import { ROLES } from './roles/peers.ts';
 import type { Supervisor } from './roles/supervisor.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
 import { type SetupState, setupModule } from '@synod/coordination/setup/setup-module.ts';
-import { groupDirectory } from '../../engine/groups/group-directory.ts';
+import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import { type GroupLog, remainsQuestion } from '../../engine/groups/groups-api.ts';
 import type { BackupShare, BackupUnderWay } from '../../host/contract/backup.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
-import { groupDirectory } from '../../engine/groups/group-directory.ts';
+import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import type { GroupLog } from '../../engine/groups/groups-api.ts';
 import { refuseOwnData } from '../../host/contract/witness.ts';
 import type { BasicHost, Protocol } from '../../host/host.ts';

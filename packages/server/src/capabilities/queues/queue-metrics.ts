@@ -1,8 +1,8 @@
 /** The metrics of queues. Those of messages come from the replicated state, so all hosts of a part report the same. */
 
 import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
-import type { Labels } from '../../base/metrics/distribution.ts';
-import type { MetricFamilies } from '../../base/metrics/families.ts';
+import type { Labels } from '@synod/runtime/metrics/distribution.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { QueueMember } from './actions/action-call.ts';
 import { oldestAgeMs } from './broker/part-reads.ts';
 import type { QueueGroup } from './broker/queue-group.ts';

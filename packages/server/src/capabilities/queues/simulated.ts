@@ -1,6 +1,6 @@
 /** Queues and topics in a member of `synod/testing`: the production code, with all of them in group 0. */
 import assert from 'node:assert';
-import { MetricFamilies } from '../../base/metrics/families.ts';
+import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { StartSimulated } from '../../host/contract/simulation.ts';
 import type { SqsSettings } from './model/settings.ts';
 import { QueueServer } from './queue-server.ts';

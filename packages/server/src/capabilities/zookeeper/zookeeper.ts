@@ -7,7 +7,7 @@ import { treeModule } from '@synod/coordination/tree/tree-module.ts';
 import { TurnFlusher } from '@synod/network/http2/connection-output.ts';
 import { sourceOf } from '@synod/network/sockets/connection-budget.ts';
 import { isSecureUrl } from '@synod/network/sockets/socket-url.ts';
-import type { RefusalLog } from '../../base/log/refusal-log.ts';
+import type { RefusalLog } from '@synod/runtime/log/refusal-log.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import type { Host } from '../../host/host.ts';
 import { HttpRoutes } from '../../host/http/http-routes.ts';

@@ -5,10 +5,10 @@
 import { readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { portOf } from '@synod/network/sockets/socket-url.ts';
-import { readIdentityFile } from '../../member/identity-file.ts';
-import { StartFailure } from '../../member/start-failure.ts';
+import { readIdentityFile } from '@synod/runtime/start/identity-file.ts';
+import { StartFailure } from '@synod/runtime/start/start-failure.ts';
+import type { TakenDirectories } from '@synod/runtime/start/taken-directories.ts';
 import { takePlaces } from '../../member/take-places.ts';
-import type { TakenDirectories } from '../../member/taken-directories.ts';
 import { EXIT_FAILED, EXIT_USAGE } from '../../terminal/process/exit-codes.ts';
 import { type DevMemberSpec, type DevOptions, votersIn } from './dev-options.ts';
 
@@ -69,8 +69,8 @@ async function otherOptions(specs: readonly DevMemberSpec[], dataDir: string): P
     const isLone = founders.length === 1 && specs.length === 1;
     if (urls.length === 0 || isLone || textOf(urls) === wanted) continue;
     // Loaded only here: reading a journal needs most of a member's code.
-    const { hasRecords } = await import('../../member/taken-part.ts');
-    const { NodeDisk } = await import('../../engine/storage/node-disk.ts');
+    const { hasRecords } = await import('@synod/runtime/start/taken-part.ts');
+    const { NodeDisk } = await import('@synod/runtime/storage/node-disk.ts');
     if (!hasRecords(new NodeDisk(directory))) continue;
     // The first member's peer port is the base port plus one.
     const basePort = Math.min(...urls.map(portOf)) - 1;

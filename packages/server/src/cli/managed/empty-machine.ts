@@ -4,9 +4,10 @@ import { existsSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { aborted } from 'node:util';
 import { type EntryWait, type Greeting, SetEntry } from '@synod/coordination/control/managed/set-entry.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import { StartFailure } from '@synod/runtime/start/start-failure.ts';
+import { crashOnBug } from '@synod/runtime/time/runtime.ts';
 import { ConfigFailure } from '../../base/flags/config-problem.ts';
-import type { Log } from '../../base/log/log.ts';
-import { crashOnBug } from '../../base/runtime/runtime.ts';
 import { SET_LOOK_MS } from '../../member/managed/limits.ts';
 import { MemberHome } from '../../member/managed/member-home.ts';
 import type { MemberSet } from '../../member/managed/set/member-set.ts';
@@ -19,7 +20,6 @@ import {
   tokenOfKey,
 } from '../../member/managed/set/set-port.ts';
 import { CA_NAME } from '../../member/managed/set/set-secrets.ts';
-import { StartFailure } from '../../member/start-failure.ts';
 import { newPassphrase } from '../../services/access-keys/secret-seal.ts';
 import { BackupProblem } from '../../services/backup/backup-problem.ts';
 import { foundCluster, joinCluster } from './first-start.ts';

@@ -6,12 +6,13 @@ import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts'
 import { mayWriteIn } from '@synod/network/files/durable-files.ts';
 import { addressTowards } from '@synod/network/sockets/address-towards.ts';
 import { hostOf } from '@synod/network/sockets/socket-url.ts';
+import { hasIdentityFile } from '@synod/runtime/start/identity-file.ts';
+import { takeDirectories } from '@synod/runtime/start/taken-directories.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
 import { passphrasesIn } from '../../base/flags/passphrase-file.ts';
 import { CAPABILITIES } from '../../capabilities/list.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
 import { Values } from '../../member/config/values.ts';
-import { hasIdentityFile } from '../../member/identity-file.ts';
 import { newAuthority } from '../../member/managed/authority.ts';
 import {
   checkSetting,
@@ -24,7 +25,6 @@ import { equipMachine, isLoopbackHost, managedConfig } from '../../member/manage
 import { MemberHome } from '../../member/managed/member-home.ts';
 import { observerHome, refuseNewerCluster } from '../../member/managed/observer-home.ts';
 import { tryAddresses } from '../../member/take-places.ts';
-import { takeDirectories } from '../../member/taken-directories.ts';
 import { newPassphrase } from '../../services/access-keys/secret-seal.ts';
 import { newTokenAdvice, parseJoinToken } from '../../services/joining/join-token.ts';
 import { callWithToken } from '../../services/joining/token-call.ts';

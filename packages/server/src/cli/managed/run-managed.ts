@@ -1,13 +1,14 @@
 /** `synod init` and `synod join`: make a managed member's directory at the first start, and run the member. */
 
 import { MEMBER_CALLER } from '@synod/coordination';
+import { readIdentityFile } from '@synod/runtime/start/identity-file.ts';
+import { StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { ConfigFailure, refuse } from '../../base/flags/config-problem.ts';
 import { CAPABILITIES } from '../../capabilities/list.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
 import { flagNamed, flagsWith } from '../../member/config/flags.ts';
-import { readIdentityFile } from '../../member/identity-file.ts';
 import { capabilitiesIn, LIVE_SETTINGS, REMEMBERED_FLAGS } from '../../member/managed/cluster-settings.ts';
 import { JOIN_CALLS } from '../../member/managed/declared-calls.ts';
 import { SLOW_JOIN_MS, TOKEN_TTL_MS } from '../../member/managed/limits.ts';
@@ -24,7 +25,6 @@ import {
 import { MemberHome } from '../../member/managed/member-home.ts';
 import { renewObserverHome } from '../../member/managed/observer-home.ts';
 import { createToken } from '../../member/managed/token-calls.ts';
-import { StartFailure } from '../../member/start-failure.ts';
 import { BackupProblem } from '../../services/backup/backup-problem.ts';
 import { JoinRefusal, parseJoinToken, pinOf } from '../../services/joining/join-token.ts';
 import { callWithToken } from '../../services/joining/token-call.ts';

@@ -1,8 +1,8 @@
 /** The disk of a group other than group 0. */
 import { type DiskCallback, JOURNAL_DIRECTORY } from '@synod/consensus';
+import { EndRecordingDisk } from '@synod/runtime/storage/journal-end.ts';
 import type { DiskFigures } from '../../base/disk/disk-api.ts';
 import { describeFigures } from '../../base/disk/disk-floor.ts';
-import { EndRecordingDisk } from '../storage/journal-end.ts';
 
 /** A snapshot is restored beside its file, into a store with some unused room in its pages. */
 const RESTORED_FACTOR = 1.5;

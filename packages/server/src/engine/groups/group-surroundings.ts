@@ -10,8 +10,8 @@ import type {
 } from '@synod/consensus';
 import type { CoordinationMember, CoordinationMemberParts, MemberEvent } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
 import type { DiskFloor } from '../../base/disk/disk-floor.ts';
-import type { Log } from '../../base/log/log.ts';
 import type { LmdbBackend } from '../storage/lmdb-backend.ts';
 import type { StateCheckPlan } from './state-check.ts';
 

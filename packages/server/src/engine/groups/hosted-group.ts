@@ -23,8 +23,8 @@ import {
   MEMBER_CALLER,
 } from '@synod/coordination';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import { type Log, withFacts } from '@synod/runtime/log/log.ts';
 import { fitsSnapshot } from '../../base/disk/log-sizes.ts';
-import { type Log, withFacts } from '../../base/log/log.ts';
 import { GroupDisk } from './group-disk.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type { GroupLogOptions, GroupStateOptions, StoredState } from './groups-api.ts';

@@ -20,8 +20,8 @@ import {
 } from '@synod/coordination';
 import { type CopyFacts, factsOfState, tryWrite } from '@synod/coordination/control/copy-facts.ts';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
+import { groupDirectory, isGroupName } from '@synod/runtime/volume/group-directory.ts';
 import { deleteState } from '../storage/replaced-state.ts';
-import { groupDirectory, isGroupName } from './group-directory.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type {
   GroupLog,

@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import type { MemberId } from '@synod/consensus';
 import { groupsModule, hostsGroup, isEverywhere, placementsModule } from '@synod/coordination';
 import { type CopyPorts, PlacedCopy } from '@synod/coordination/control/placed-copy.ts';
-import { NODE_RUNTIME } from '../../base/runtime/runtime.ts';
+import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type { GroupState, PlacedGroup, PlacedGroupOptions, ServedCopy } from './groups-api.ts';
 

@@ -8,8 +8,8 @@ import { type GroupRecord, groupsModule } from '@synod/coordination';
 import type { CopyFacts, MemberCopies } from '@synod/coordination/control/copy-facts.ts';
 import { DroppedGroups } from '@synod/coordination/control/dropped-groups.ts';
 import { syncNames } from '@synod/network/files/durable-files.ts';
+import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import { isForeign } from '../storage/other-disks.ts';
-import { groupDirectory } from './group-directory.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 
 /** One process of a member. */

@@ -4,7 +4,7 @@
  */
 import { allMembers, type MemberId } from '@synod/consensus';
 import { type CoordinationMember, type MachineObserver, MEMBER_CALLER, verdictOf } from '@synod/coordination';
-import type { Log } from '../../base/log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
 
 /** Members that are slower than the leader by more marks are left out. */
 const SUMS_KEPT = 8;

@@ -11,10 +11,10 @@ import {
   StateModules,
 } from '@synod/coordination';
 import { StateBackups } from '@synod/coordination/service/state-backups.ts';
+import { NodeDisk } from '@synod/runtime/storage/node-disk.ts';
+import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import { STATE_FILE } from '../storage/lmdb-backend.ts';
-import { NodeDisk } from '../storage/node-disk.ts';
 import { isStateAwaited } from '../storage/replaced-state.ts';
-import { groupDirectory } from './group-directory.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type { GroupStateOptions, StoredState } from './groups-api.ts';
 

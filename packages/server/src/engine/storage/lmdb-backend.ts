@@ -21,10 +21,10 @@ import type {
   Table,
 } from '@synod/coordination';
 import { closeToOthers } from '@synod/network/files/durable-files.ts';
-import { RESERVE_BYTES_MAX } from '../../base/disk/volume-limits.ts';
-import { mebibytes, spaceNow } from '../../base/disk/volume-space.ts';
+import { toDiskError } from '@synod/runtime/storage/disk-error.ts';
+import { RESERVE_BYTES_MAX } from '@synod/runtime/volume/limits.ts';
+import { mebibytes, spaceNow } from '@synod/runtime/volume/volume-space.ts';
 import { commitParts } from './commit-parts.ts';
-import { toDiskError } from './disk-error.ts';
 import { inPlainWords, LmdbEnvironment, removeEnvironment, syncDirectory } from './lmdb-environment.ts';
 import { mergedScan } from './merged-scan.ts';
 import { Overlay, REMOVED } from './overlay.ts';

@@ -8,8 +8,8 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { latin1Decode, useLatin1Decoder } from '@synod/consensus';
 import { type BackendReader, type Row, type ScanOptions, TABLE, type Table } from '@synod/coordination';
 import { syncAhead, syncPath } from '@synod/network/files/durable-files.ts';
+import { spaceNow } from '@synod/runtime/volume/volume-space.ts';
 import { open, type RootDatabase, TransactionFlags } from 'lmdb';
-import { spaceNow } from '../../base/disk/volume-space.ts';
 import { type OverlayWrite, REMOVED } from './overlay.ts';
 import { allowsSum, encodeSum, rowSum, SUM_KEY, SUM_TABLE } from './store-sum.ts';
 

@@ -4,7 +4,7 @@ import { constants } from 'node:os';
 import { dirname } from 'node:path';
 import { describeDiskError, MalformedBytes } from '@synod/consensus';
 import { LaterRelease } from '@synod/coordination/state/later-release.ts';
-import { toDiskError } from './disk-error.ts';
+import { toDiskError } from '@synod/runtime/storage/disk-error.ts';
 import { DamagedStore } from './store-pages.ts';
 
 /** LMDB's own codes are at or below this number. Those above come from the operating system. */

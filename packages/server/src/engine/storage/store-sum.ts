@@ -6,7 +6,7 @@
 import { MalformedBytes } from '@synod/consensus';
 import { REPAIR_VERSION } from '@synod/coordination';
 import { decodeMeta } from '@synod/coordination/state/meta-row.ts';
-import { crc32 } from '../../base/checksums/fast-crc.ts';
+import { crc32 } from '@synod/runtime/checksums/fast-crc.ts';
 
 /** No module has this table, so snapshots, backups and hashes do not contain the sum. */
 export const SUM_TABLE = 255;

@@ -3,8 +3,8 @@ import type { Socket } from 'node:net';
 import type { MemberId } from '@synod/consensus';
 import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
-import { TRANSPORT_TIMING } from '../transport/limits.ts';
-import { OutgoingStreams, type StreamRoute } from '../transport/peer-streams.ts';
+import { TRANSPORT_TIMING } from '@synod/runtime/transport/limits.ts';
+import { OutgoingStreams, type StreamRoute } from '@synod/runtime/transport/peer-streams.ts';
 
 /** Calls `MemberStreams.routeTo` in the member's thread. */
 type AskRoute = (peer: MemberId) => Promise<object | undefined>;

@@ -1,10 +1,10 @@
 /** Reads `--initial-cluster`: the founding members and their addresses. */
 
+import { readUrl } from '@synod/runtime/addresses/urls.ts';
+import { type FoundedCluster, foundedFrom } from '@synod/runtime/start/founding-ids.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
 import { invalid } from '../../base/flags/flag-values.ts';
-import { readUrl } from '../../base/flags/urls.ts';
-import { type FoundedCluster, foundedFrom } from '../founding-ids.ts';
 
 export interface FoundingFlags {
   readonly name: string;

@@ -17,10 +17,12 @@ import {
   setupModule,
 } from '@synod/coordination/setup/setup-module.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import { StartFailure } from '@synod/runtime/start/start-failure.ts';
+import { takeDirectories } from '@synod/runtime/start/taken-directories.ts';
+import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
 import { ConfigFailure } from '../../base/flags/config-problem.ts';
-import type { Log } from '../../base/log/log.ts';
 import { releaseVersion } from '../../base/release/release-version.ts';
-import { NODE_RUNTIME } from '../../base/runtime/runtime.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { degraded, type HealthFinding, warning } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
@@ -28,10 +30,8 @@ import { answered } from '../../host/own-calls.ts';
 import { read } from '../../host/service-calls.ts';
 import { AUTHORITY_PATH, pinOf } from '../../services/joining/join-token.ts';
 import type { MemberTuning, RunningMember } from '../running-member.ts';
-import { StartFailure } from '../start-failure.ts';
 import { startMember } from '../start-member.ts';
 import { tryAddresses } from '../take-places.ts';
-import { takeDirectories } from '../taken-directories.ts';
 import { expiryOf } from './authority.ts';
 import { autopilotSettings } from './cluster-settings.ts';
 import { AUTHORITY_WARNING_MS, UPKEEP_MS } from './limits.ts';

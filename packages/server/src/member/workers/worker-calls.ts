@@ -29,14 +29,14 @@ import type { CoordinationService, MemberStatus } from '@synod/coordination/serv
 import { setupModule } from '@synod/coordination/setup/setup-module.ts';
 import type { ClusterTime } from '@synod/coordination/state/cluster-time.ts';
 import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
+import type { Log, LogFacts } from '@synod/runtime/log/log.ts';
+import type { Labels } from '@synod/runtime/metrics/distribution.ts';
+import type { CollectedFamily, WrittenFamily } from '@synod/runtime/metrics/families.ts';
+import type { StreamVerdict } from '@synod/runtime/transport/peer-streams.ts';
 import type { LoadTables } from '../../base/admission/lanes.ts';
 import type { Audit } from '../../base/log/audit-entry.ts';
-import type { Log, LogFacts } from '../../base/log/log.ts';
-import type { Labels } from '../../base/metrics/distribution.ts';
-import type { CollectedFamily, WrittenFamily } from '../../base/metrics/families.ts';
 import type { Collection, MemoryUse } from '../../base/runtime/memory-use.ts';
 import type { CopyKeeper } from '../../engine/groups/member-groups.ts';
-import type { StreamVerdict } from '../../engine/transport/peer-streams.ts';
 import type { PartHead } from '../../host/contract/backup.ts';
 import type { HealthFinding } from '../../host/health.ts';
 import type { TextAnswer, TextRoute } from '../../host/http/http-routes.ts';

@@ -11,10 +11,10 @@ import {
 } from '@synod/consensus';
 import type { CopyFacts } from '@synod/coordination/control/copy-facts.ts';
 import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
+import { alpnOf } from '@synod/runtime/transport/peer-streams.ts';
 import type { Collection, MemoryUse } from '../../base/runtime/memory-use.ts';
 import type { LmdbBackend } from '../../engine/storage/lmdb-backend.ts';
 import type { RemoteNotices } from '../../engine/threads/call-channel.ts';
-import { alpnOf } from '../../engine/transport/peer-streams.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import { degraded, type HealthFinding } from '../../host/health.ts';
 import type { Protocol } from '../../host/host.ts';

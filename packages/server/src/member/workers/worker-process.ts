@@ -7,7 +7,7 @@ import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { lengthOfAll } from '@synod/consensus';
 import { giveSocket } from '@synod/network/sockets/socket-pair.ts';
-import type { Log } from '../../base/log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
 import { CallChannel, type ChannelLetter, type LocalCalls } from '../../engine/threads/call-channel.ts';
 import { endOfChild, spawnWithoutFiles } from '../../host/child-stdio.ts';
 import {

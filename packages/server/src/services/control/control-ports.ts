@@ -4,11 +4,11 @@ import { memberId } from '@synod/consensus';
 import type { CoordinationMember } from '@synod/coordination';
 import type { MemberCopies } from '@synod/coordination/control/copy-facts.ts';
 import type { ControlPorts } from '@synod/coordination/control/ports.ts';
+import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
+import type { PeerTransport } from '@synod/runtime/transport/peer-transport.ts';
 import type { DiskFloor } from '../../base/disk/disk-floor.ts';
 import { NEAR_FACTOR } from '../../base/disk/limits.ts';
 import { releaseVersion } from '../../base/release/release-version.ts';
-import { NODE_RUNTIME } from '../../base/runtime/runtime.ts';
-import type { PeerTransport } from '../../engine/transport/peer-transport.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import type { Host } from '../../host/host.ts';
 

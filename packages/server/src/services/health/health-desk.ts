@@ -4,7 +4,7 @@ import type { ControlPorts } from '@synod/coordination/control/ports.ts';
 import { CAPABILITY_FINDINGS } from '@synod/coordination/control/survey.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { JSON_TYPE, sendText, sendWhole } from '@synod/network/http1/text-answers.ts';
-import type { MetricFamilies } from '../../base/metrics/families.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import { CLUSTER_HEALTH_ROUTE, type ClusterHealth, type HealthQuestion } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';

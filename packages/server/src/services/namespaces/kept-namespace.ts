@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MEMBER_CALLER, placementsModule } from '@synod/coordination';
 import { type Namespace, namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
-import { type Log, withFacts } from '../../base/log/log.ts';
+import { type Log, withFacts } from '@synod/runtime/log/log.ts';
 import type { PlacedGroup } from '../../engine/groups/groups-api.ts';
 import type { Listener } from '../../host/listeners.ts';
 import { submit } from '../../host/service-calls.ts';

@@ -5,7 +5,7 @@ import { observersModule } from '@synod/coordination';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { portOf } from '@synod/network/sockets/socket-url.ts';
-import { withFacts } from '../../base/log/log.ts';
+import { withFacts } from '@synod/runtime/log/log.ts';
 import { MetricsPage } from '../../base/metrics/metrics-page.ts';
 import type { GroupState } from '../../engine/groups/groups-api.ts';
 import { CLUSTER_HEALTH_ROUTE, HealthChecks } from '../../host/health.ts';

@@ -1,5 +1,5 @@
 /** What a member reports about each namespace, beside the metrics of its protocol. */
-import type { MetricFamilies } from '../../base/metrics/families.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { KeptNamespace } from './kept-namespace.ts';
 
 export function addNamespaceMetrics(families: MetricFamilies, all: ReadonlyMap<string, KeptNamespace>): void {

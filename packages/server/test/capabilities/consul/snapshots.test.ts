@@ -9,8 +9,9 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import { snapshotArchive } from '../../../src/capabilities/consul/moving/snapshot-file.ts';
-import { run, scratchDirectory } from '../../cli/synod-process.ts';
+import { run } from '../../cli/synod-process.ts';
 import { clientOf, consulCluster, SETTINGS } from './consul-client.ts';
 
 const LIMIT = { timeout: 120_000 };

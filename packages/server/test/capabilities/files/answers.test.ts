@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { after, test } from 'node:test';
-import { scratchDirectory } from '../../cli/synod-process.ts';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import type { Fields } from './door-client.ts';
 import { serveDoors, synod } from './served-doors.ts';
 

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict';
 import { type TableMessage, tableDecode, tableEncode } from '@synod/client/test/wire/table-codec.ts';
 import { SYSTEM_CLOCK } from '@synod/network/timers/timer-clock.ts';
+import { readPeerUrls } from '@synod/runtime/addresses/urls.ts';
 import { Admission } from '../../../src/base/admission/admission.ts';
-import { readPeerUrls } from '../../../src/base/flags/urls.ts';
 import { PasswordHasher } from '../../../src/base/passwords/password-hasher.ts';
 import type { EtcdOptions } from '../../../src/capabilities/keys/calls/etcd-context.ts';
 import { ETCD_DEFAULTS } from '../../../src/capabilities/keys/calls/limits.ts';

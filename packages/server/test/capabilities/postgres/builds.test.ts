@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import { buildFindings, PLATFORM } from '../../../src/capabilities/postgres/server/builds.ts';
 import { findPrograms } from '../../../src/capabilities/postgres/server/programs.ts';
 import { ServerDirectory } from '../../../src/capabilities/postgres/server/server-directory.ts';
-import { scratchDirectory } from '../../cli/synod-process.ts';
 
 const ANY = { binDirectory: undefined, systemUser: undefined };
 const LZ4 = 'LZ4_compress_default';

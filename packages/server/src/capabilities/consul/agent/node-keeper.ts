@@ -4,8 +4,8 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { plain } from '@synod/coordination/state/plain-name.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
 import { refuse } from '../../../base/flags/config-problem.ts';
-import type { Log } from '../../../base/log/log.ts';
 import { ConsulError, unknownId } from '../calls/consul-error.ts';
 import type { TargetRules } from '../checks/target-rules.ts';
 import { HOST_API, type HostRecords } from '../hosts/host-messages.ts';

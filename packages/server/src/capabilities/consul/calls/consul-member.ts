@@ -2,7 +2,7 @@
 
 import type { ObserverFacts } from '@synod/coordination/observers/observers-module.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
-import type { Log } from '../../../base/log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
 import type { Follow } from '../../../host/service-calls.ts';
 import type { OutputPace } from '../checks/check-output.ts';
 

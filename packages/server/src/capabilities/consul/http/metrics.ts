@@ -3,8 +3,8 @@
 import { type Catalogue, catalogueModule } from '@synod/coordination';
 import type { Sessions } from '@synod/coordination/sessions/sessions.ts';
 import { sessionsModule } from '@synod/coordination/sessions/sessions-module.ts';
-import { Distribution, Distributions, doubling, type Labels } from '../../../base/metrics/distribution.ts';
-import type { MetricFamilies } from '../../../base/metrics/families.ts';
+import { Distribution, Distributions, doubling, type Labels } from '@synod/runtime/metrics/distribution.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { Host } from '../../../host/host.ts';
 import type { ConsulRoute } from '../calls/route.ts';
 

@@ -1,7 +1,7 @@
 /** How the wire protocols of the file store, its *doors*, are mounted in its worker thread. */
 
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
-import type { Log } from '../../../base/log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
 import type { RemoteCalls } from '../../../engine/threads/call-channel.ts';
 
 export interface S3MemberCalls {

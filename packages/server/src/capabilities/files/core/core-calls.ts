@@ -11,9 +11,9 @@ import type {
 } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.ts';
 import type { ClusterTime } from '@synod/coordination/state/cluster-time.ts';
+import type { Log, LogFacts } from '@synod/runtime/log/log.ts';
 import type { AdmissionFigures } from '../../../base/admission/admission.ts';
 import type { LoadTables } from '../../../base/admission/lanes.ts';
-import type { Log, LogFacts } from '../../../base/log/log.ts';
 import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
 import type { HealthFinding } from '../../../host/health.ts';
 import type { OpenDoors } from '../api/door-api.ts';

@@ -5,8 +5,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { BlobDisk } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { RAISE_OPEN_FILES } from '@synod/network/sockets/connection-budget.ts';
-import { UncachedWriter } from '../../../base/disk/uncached-writer.ts';
-import { floorOf, spaceIn } from '../../../base/disk/volume-space.ts';
+import { UncachedWriter } from '@synod/runtime/volume/uncached-writer.ts';
+import { floorOf, spaceIn } from '@synod/runtime/volume/volume-space.ts';
 import { JobSlots } from './job-slots.ts';
 
 /** All threads of a process share one pool for files. Even of Node's four threads, these leave one for the journals. */

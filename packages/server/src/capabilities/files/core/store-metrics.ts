@@ -1,7 +1,7 @@
 /** The metrics of the file store's core, from the keeper's last report. */
 import type { DiskView } from '@synod/coordination/files/blobs/disk-watch.ts';
 import { blobsBelow, countCopies } from '@synod/coordination/files/blobs/store-health.ts';
-import type { MetricFamilies } from '../../../base/metrics/families.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { KeeperReport } from './core-calls.ts';
 
 const COUNTERS = {

@@ -13,8 +13,8 @@ import type { FileAccess } from '@synod/coordination/files/model/file-access.ts'
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
 import { present } from '@synod/coordination/state/present.ts';
-import { crc32 } from '../../../base/checksums/fast-crc.ts';
-import type { Log } from '../../../base/log/log.ts';
+import { crc32 } from '@synod/runtime/checksums/fast-crc.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
 import type { BlobStreams } from './blob-streams.ts';
 import type { MemberThreadCalls } from './core-calls.ts';
 import { type BlobDiskOptions, NodeBlobDisk } from './node-blob-disk.ts';

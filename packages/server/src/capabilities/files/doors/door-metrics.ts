@@ -1,5 +1,5 @@
 /** The doors count in their thread, and send their totals to the member's metrics page. */
-import type { MetricFamilies } from '../../../base/metrics/families.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 
 type RequestLabels = Readonly<Record<'door' | 'operation' | 'status', string>>;
 

@@ -2,8 +2,8 @@
  * gRPC's own metrics of calls, under the names of its middleware for Prometheus: by method and status, by the client's version, and
  * how long they take.
  */
-import { Counts, Distributions, type Labels } from '../../../base/metrics/distribution.ts';
-import type { MetricFamilies } from '../../../base/metrics/families.ts';
+import { Counts, Distributions, type Labels } from '@synod/runtime/metrics/distribution.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 
 /** Client versions with a count of their own. Further versions are counted together. */
 export const CLIENT_VERSIONS_MAX = 100;

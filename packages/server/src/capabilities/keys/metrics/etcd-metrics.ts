@@ -1,7 +1,7 @@
 /** What the etcd protocol reports about itself: watches, health checks and promotions of learners. */
 import type { Alarm } from '@synod/coordination';
-import { Counts, DISK_BOUNDS, Distribution, type Labels } from '../../../base/metrics/distribution.ts';
-import type { MetricFamilies } from '../../../base/metrics/families.ts';
+import { Counts, DISK_BOUNDS, Distribution, type Labels } from '@synod/runtime/metrics/distribution.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import { alarmName } from '../calls/alarm-names.ts';
 import type { EtcdObserver } from '../calls/etcd-observer.ts';
 import { ETCD_DEFAULTS } from '../calls/limits.ts';

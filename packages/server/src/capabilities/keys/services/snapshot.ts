@@ -5,7 +5,7 @@
 import { RPC } from '@synod/client/rpc.ts';
 import type { ServiceFailure, StateBackup } from '@synod/coordination/service/service-api.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
-import { SPARE_TIME } from '../../../base/admission/spare-time.ts';
+import { SPARE_TIME } from '@synod/runtime/time/spare-time.ts';
 import type { BackupWriter } from '../../../services/backup/backup-format.ts';
 import { type EtcdContext, skipMessage } from '../calls/etcd-context.ts';
 import type { StreamCall, StreamListener } from '../calls/rpc.ts';

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
-import { groupDirectory } from '../../../engine/groups/group-directory.ts';
+import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import { lsnText, parseLsn } from '../log/positions.ts';
 import { RESTORED_DIRECTORY, type RecoveryTarget, restoreDatabase } from '../server/restore-backup.ts';

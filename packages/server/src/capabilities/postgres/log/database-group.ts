@@ -1,7 +1,7 @@
 /** The group of the present database. A database that follows a removed one has another group, so the two never meet (PG16). */
 import { globSync } from 'node:fs';
+import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import type { HostDisk } from '../../../base/disk/disk-api.ts';
-import { groupDirectory } from '../../../engine/groups/group-directory.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 
 /** For code that names the group `GROUP_NAME`, whichever database it has. */

@@ -8,7 +8,7 @@ import { addressOf, isSecureUrl } from '@synod/network/sockets/socket-url.ts';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
-import type { RefusalLog } from '../../../base/log/refusal-log.ts';
+import type { RefusalLog } from '@synod/runtime/log/refusal-log.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { tlsOfPort } from '../../../host/port-tls.ts';
 import { KEEPALIVE_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';

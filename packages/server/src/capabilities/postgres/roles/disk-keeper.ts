@@ -1,8 +1,8 @@
 /** Watches PostgreSQL's own limit of free space, and takes new base copies so that the archive can drop old WAL. */
 
 import { rm, statfs } from 'node:fs/promises';
+import { spaceIn } from '@synod/runtime/volume/volume-space.ts';
 import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
-import { spaceIn } from '../../../base/disk/volume-space.ts';
 import { archiveBytes, newBaseName } from '../log/archive-image.ts';
 import { type CopyPurpose, isRebaseDue } from '../log/archive-trimming.ts';
 import { databaseOf, lastTimeline } from '../log/log-state.ts';

@@ -1,8 +1,8 @@
 /** What all roles of a member's PostgreSQL work with. */
 
 import type { MemberId } from '@synod/consensus';
+import type { Log } from '@synod/runtime/log/log.ts';
 import type { HostDisk } from '../../../base/disk/disk-api.ts';
-import type { Log } from '../../../base/log/log.ts';
 import { WRITTEN_BY } from '../../../base/log/recent-log.ts';
 import type { GroupLog } from '../../../engine/groups/groups-api.ts';
 import type { BasicHost } from '../../../host/host.ts';

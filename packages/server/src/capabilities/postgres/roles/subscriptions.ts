@@ -2,7 +2,7 @@
  * A subscription confirms changes to its publisher on a connection that no gate holds. By default it does so when its own
  * server has them, and a fail-over would then lose them for good. With `synchronous_commit` it waits for the tap.
  */
-import type { Log } from '../../../base/log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 
 /** The database's name is in hex, because a startup message has one character for each byte. */

@@ -6,7 +6,7 @@
 import type { PartSettings } from '@synod/coordination/queues/queue-commands.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import type { Timer } from '@synod/network/timers/timer-clock.ts';
-import type { Log } from '../../../base/log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
 import type { HealthFinding } from '../../../host/health.ts';
 import type { HostHolds } from '../../../services/backup/taking/backup-holds.ts';
 import { QUEUES_A_STEP } from '../model/limits.ts';

@@ -1,5 +1,5 @@
 /** The metrics of topics. A member counts the messages that were published through it. */
-import type { MetricFamilies } from '../../../base/metrics/families.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { QueueMember } from '../actions/action-call.ts';
 import type { DefinedTopic, TopicRegistry } from './topic-registry.ts';
 

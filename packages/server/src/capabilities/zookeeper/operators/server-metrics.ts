@@ -1,5 +1,5 @@
 /** The metrics of this protocol on the member's page, with the names of ZooKeeper's own Prometheus exporter. */
-import type { MetricFamilies } from '../../../base/metrics/families.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { AnswerTimes } from '../statistics/traffic.ts';
 import type { ServerFacts } from './server-facts.ts';
 

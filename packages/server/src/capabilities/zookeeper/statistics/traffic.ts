@@ -1,5 +1,5 @@
 /** Counts the frames and the answer times of one connection, or of all. */
-import { Distribution, doubling } from '../../../base/metrics/distribution.ts';
+import { Distribution, doubling } from '@synod/runtime/metrics/distribution.ts';
 
 /** In milliseconds: from an eighth to eight seconds. */
 const LATENCY_BOUNDS_MS = doubling(0.125, 17);

@@ -1,9 +1,9 @@
 /** What the commands `synod backup` share: their target, their progress and their errors. */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { ConfigFailure } from '../../../base/flags/config-problem.ts';
 import { passphrasesIn } from '../../../base/flags/passphrase-file.ts';
-import { StartFailure } from '../../../member/start-failure.ts';
 import { BackupProblem } from '../../../services/backup/backup-problem.ts';
 import type { BackupManifest, BackupSummary } from '../../../services/backup/repository/manifest.ts';
 import { listBackups } from '../../../services/backup/repository/prune.ts';

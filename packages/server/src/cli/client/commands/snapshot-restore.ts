@@ -1,9 +1,9 @@
 /** `synod snapshot restore`: creates the data directory of a new cluster's member from a backup. Needs no server. */
 
+import { StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { ConfigFailure } from '../../../base/flags/config-problem.ts';
 import { pathWithHome } from '../../../base/flags/home-path.ts';
 import { restoreBackup } from '../../../member/restore-backup.ts';
-import { StartFailure } from '../../../member/start-failure.ts';
 import { BackupFile } from '../../../services/backup/backup-file.ts';
 import { BackupProblem } from '../../../services/backup/backup-problem.ts';
 import { clientCommand } from '../../../terminal/commands/client-command.ts';

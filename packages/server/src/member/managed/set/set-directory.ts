@@ -4,9 +4,9 @@ import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { JOURNAL_DIRECTORY } from '@synod/consensus';
 import { makeDirectory, syncNames, writeWhole } from '@synod/network/files/durable-files.ts';
-import { hasIdentityFile, readIdentityFile } from '../../identity-file.ts';
-import { StartFailure } from '../../start-failure.ts';
-import { takeDirectories } from '../../taken-directories.ts';
+import { hasIdentityFile, readIdentityFile } from '@synod/runtime/start/identity-file.ts';
+import { StartFailure } from '@synod/runtime/start/start-failure.ts';
+import { takeDirectories } from '@synod/runtime/start/taken-directories.ts';
 import { MemberHome } from '../member-home.ts';
 
 export function removedDirectory(directory: string): string {

@@ -13,7 +13,7 @@ import {
 import { greetOthers } from '@synod/coordination/control/managed/set-entry.ts';
 import { Tasks } from '@synod/coordination/control/task.ts';
 import { setupModule } from '@synod/coordination/setup/setup-module.ts';
-import { NODE_RUNTIME } from '../../../base/runtime/runtime.ts';
+import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
 import type { HealthFinding } from '../../../host/health.ts';
 import { unreadiness } from '../../../host/readiness.ts';
 import { parseJoinToken, pinOf } from '../../../services/joining/join-token.ts';

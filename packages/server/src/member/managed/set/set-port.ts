@@ -7,13 +7,13 @@ import { get } from 'node:http';
 import type { Greeting, MachineState } from '@synod/coordination/control/managed/set-entry.ts';
 import { shortAnswerTo } from '@synod/network/http1/short-answer.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
-import type { Log } from '../../../base/log/log.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import { cannotListen } from '@synod/runtime/start/cannot-listen.ts';
 import { HttpRoutes } from '../../../host/http/http-routes.ts';
 import { Listeners } from '../../../host/listeners.ts';
 import { isSameSecret } from '../../../services/access-keys/secret-seal.ts';
 import { joinTokenText } from '../../../services/joining/join-token.ts';
 import { KEY_TOKEN_ID, secretOfKey } from '../../../services/joining/token-check.ts';
-import { cannotListen } from '../../cannot-listen.ts';
 import { hostAndPort, listenUrl, SET_OFFSET } from '../managed-config.ts';
 import type { MemberPlace } from '../member-home.ts';
 

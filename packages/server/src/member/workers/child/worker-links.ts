@@ -13,15 +13,15 @@ import {
 import { UnprovedSockets } from '@synod/network/sockets/connection-budget.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
-import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
-import type { CallChannel } from '../../../engine/threads/call-channel.ts';
-import { ThreadStreams } from '../../../engine/threads/thread-streams.ts';
-import { strangersMax, TRANSPORT_TIMING } from '../../../engine/transport/limits.ts';
+import { strangersMax, TRANSPORT_TIMING } from '@synod/runtime/transport/limits.ts';
 import {
   type AcceptStream,
   STREAM_REQUEST_BYTES,
   travelMsOf,
-} from '../../../engine/transport/peer-streams.ts';
+} from '@synod/runtime/transport/peer-streams.ts';
+import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
+import type { CallChannel } from '../../../engine/threads/call-channel.ts';
+import { ThreadStreams } from '../../../engine/threads/thread-streams.ts';
 import { readBytes } from '../../../host/stream-frames.ts';
 import type { HandedSocket, ParentCalls, ParentFacts } from '../worker-calls.ts';
 

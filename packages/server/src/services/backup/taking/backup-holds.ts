@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { BackupHolds, type HeldWork } from '@synod/coordination/control/backup-holds.ts';
-import { NODE_RUNTIME } from '../../../base/runtime/runtime.ts';
+import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
 import { membersOf } from '../../../host/health.ts';
 import type { BasicHost } from '../../../host/host.ts';
 

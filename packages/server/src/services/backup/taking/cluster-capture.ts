@@ -2,7 +2,7 @@
 
 import { setMaxListeners } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SPARE_TIME } from '../../../base/admission/spare-time.ts';
+import { SPARE_TIME } from '@synod/runtime/time/spare-time.ts';
 import { releaseVersion } from '../../../base/release/release-version.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart } from '../../../host/contract/backup.ts';
 import type { RunningCapability } from '../../../host/contract/capability.ts';

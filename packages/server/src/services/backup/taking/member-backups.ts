@@ -3,7 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { question } from '@synod/coordination/control/questions.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { crashOnBug } from '../../../base/runtime/runtime.ts';
+import { crashOnBug } from '@synod/runtime/time/runtime.ts';
 import type { RunningCapability } from '../../../host/contract/capability.ts';
 import type { BasicHost, Host, Protocol } from '../../../host/host.ts';
 import { OwnCallError } from '../../../host/own-calls.ts';

@@ -12,7 +12,7 @@ import { pipeline } from 'node:stream/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
 import { SHIPPED_MODULES, type StateModule } from '@synod/coordination';
-import { SPARE_TIME } from '../../../base/admission/spare-time.ts';
+import { SPARE_TIME } from '@synod/runtime/time/spare-time.ts';
 import type { BackupUnderWay, CapturedPart } from '../../../host/contract/backup.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { frameOf, readFrame } from '../../../host/stream-frames.ts';

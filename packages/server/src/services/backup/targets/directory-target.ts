@@ -2,7 +2,7 @@
 import { constants, type FileHandle, mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { makeDirectory, syncPath } from '@synod/network/files/durable-files.ts';
-import { spaceIn } from '../../../base/disk/volume-space.ts';
+import { spaceIn } from '@synod/runtime/volume/volume-space.ts';
 import { BackupProblem, TargetRefusal } from '../backup-problem.ts';
 import type { BackupTarget, FileSpan, KeptFree, TargetFile } from './backup-target.ts';
 

@@ -6,7 +6,7 @@ import {
   type MetricReading,
   type MetricRow,
 } from '@synod/dashboard/glance/member-load.ts';
-import type { MetricFamilies } from '../../../base/metrics/families.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 
 export class LoadHistory {
   private readonly metrics: MetricFamilies;

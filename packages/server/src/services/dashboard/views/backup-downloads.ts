@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { StateBackup } from '@synod/coordination/service/service-api.ts';
 import type { ShownBackup } from '@synod/dashboard/api/calls.ts';
-import { SPARE_TIME } from '../../../base/admission/spare-time.ts';
+import { SPARE_TIME } from '@synod/runtime/time/spare-time.ts';
 import type { Host } from '../../../host/host.ts';
 import { ROWS_MAX } from '../../../host/page-calls/limits.ts';
 import type { PageCall } from '../../../host/page-calls/page-call.ts';

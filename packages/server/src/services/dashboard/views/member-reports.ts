@@ -13,7 +13,7 @@ import type { MemberList } from '@synod/coordination/service/service-api.ts';
 import { HISTORY_MS, type LoadSample, type OverviewFacts } from '@synod/dashboard/api/calls.ts';
 import { byName, type MemberVitals } from '@synod/dashboard/glance/glance.ts';
 import { connectedPeers, GLANCE_METRICS } from '@synod/dashboard/glance/member-load.ts';
-import { spaceIn } from '../../../base/disk/volume-space.ts';
+import { spaceIn } from '@synod/runtime/volume/volume-space.ts';
 import { releaseName, releaseVersion } from '../../../base/release/release-version.ts';
 import type { DashboardPart } from '../../../host/contract/capability.ts';
 import type { Host } from '../../../host/host.ts';

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { assert, crc32c } from '@synod/consensus';
 import type { FileAttributes, FilePart } from '@synod/coordination/files/model/file-values.ts';
-import { crc32 } from '../../../../base/checksums/fast-crc.ts';
+import { crc32 } from '@synod/runtime/checksums/fast-crc.ts';
 import { ATTRIBUTE } from '../../exchange/attribute-names.ts';
 import type { XmlFields } from '../../exchange/xml-writer.ts';
 import { CRC64_POLYNOMIAL, Crc64, timesX } from './crc64.ts';
