@@ -20,7 +20,7 @@ import { CLOCK } from '@synod/runtime/time/runtime.ts';
 import { InvalidError, SynodError } from '@synod/sdk/errors.ts';
 import { openImage, type Pieces } from './machine/images.ts';
 import { PIECE_BYTES } from './machine/limits.ts';
-import type { MachineImage } from './machine/user-machine.ts';
+import type { MachineImage } from './machine/paced-image.ts';
 import type { MachineHome } from './machine-home.ts';
 import { foundedBy } from './replication-options.ts';
 import { SURVIVOR_RULES } from './survivor.ts';

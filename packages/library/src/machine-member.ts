@@ -41,11 +41,12 @@ import {
   TIMEOUT_ELECTIONS,
 } from './machine/limits.ts';
 import { errorOf, MachineCalls } from './machine/machine-calls.ts';
+import type { MachineImage } from './machine/paced-image.ts';
 import { PeerTalk } from './machine/peer-talk.ts';
 import type { CommandOutcome } from './machine/remembered-ids.ts';
 import { UNUSABLE_MARK } from './machine/state-files.ts';
 import { UpgradeTrial } from './machine/upgrade-trial.ts';
-import { type MachineImage, STALLED, UserMachine } from './machine/user-machine.ts';
+import { STALLED, UserMachine } from './machine/user-machine.ts';
 import { ReplicaMembership } from './replica-membership.ts';
 
 /** The options of `submit`. */

@@ -14,7 +14,7 @@ import { InvalidError } from '@synod/sdk/errors.ts';
 import { type LeaderJob, LeaderJobs } from './leader-jobs.ts';
 import { runBy } from './machine/cluster-record.ts';
 import { TICK_SPREAD, TICKS_PER_ELECTION } from './machine/limits.ts';
-import type { MachineImage } from './machine/user-machine.ts';
+import type { MachineImage } from './machine/paced-image.ts';
 import { type WrittenBackup, writeBackup } from './machine-backups.ts';
 import type { MachineHome } from './machine-home.ts';
 import type { AskOptions, MachineMember, MachineMemberEvent, SubmitOptions } from './machine-member.ts';

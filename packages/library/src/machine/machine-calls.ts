@@ -16,9 +16,10 @@ import { type Abilities, runBy } from './cluster-record.ts';
 import { describeDifference, describeDispute } from './comparison.ts';
 import { encodeBody, type LoggedCommand } from './entries.ts';
 import { COMMAND_BYTES_MAX, ID_LENGTH_MAX, TIMEOUT_ELECTIONS, WAITING_CALLS_MAX } from './limits.ts';
+import type { MachineImage } from './paced-image.ts';
 import type { PeerTalk } from './peer-talk.ts';
 import type { CommandOutcome } from './remembered-ids.ts';
-import { type MachineImage, STALLED, type UserMachine } from './user-machine.ts';
+import { STALLED, type UserMachine } from './user-machine.ts';
 import type { OnLoss } from './value-shapes.ts';
 import { copyValue, decodeValue, encodeValue } from './values.ts';
 

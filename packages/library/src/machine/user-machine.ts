@@ -2,9 +2,9 @@
  * An application's machine as the replica sees it: when it is applied, saved, copied and replaced. These jobs run one at a time, and reads
  * run between them.
  */
+
 import {
   type AsyncStateMachine,
-  assert,
   type Clock,
   type Disk,
   type Entry,
@@ -30,13 +30,8 @@ import {
   type Pieces,
   piecesOfValue,
 } from './images.ts';
-import {
-  ENTRY_OVERHEAD_BYTES,
-  PIECE_BYTES,
-  SMALL_STATE_BYTES,
-  STALLED_TICKS,
-  UNSAVED_LOG_BYTES_MAX,
-} from './limits.ts';
+import { ENTRY_OVERHEAD_BYTES, SMALL_STATE_BYTES, STALLED_TICKS, UNSAVED_LOG_BYTES_MAX } from './limits.ts';
+import { type MachineImage, paced } from './paced-image.ts';
 import { StateFiles } from './state-files.ts';
 import type { Awaitable } from './state-machines.ts';
 import type { OnLoss } from './value-shapes.ts';
@@ -53,14 +48,6 @@ export interface UserMachineParts extends ApplierPorts {
   /** Called at the end of a batch, when the state is durably marked as unusable. */
   readonly differs: (difference: StateDifference) => void;
   readonly failed: (error: Error) => void;
-}
-
-/** The state at one index. Its reader calls `end`, also after a failure. */
-export interface MachineImage {
-  readonly index: LogIndex;
-  readonly pieces: Pieces;
-  readonly isJson: boolean;
-  end(): Promise<void>;
 }
 
 export const STALLED =
@@ -386,52 +373,4 @@ export class UserMachine implements AsyncStateMachine {
     }
     return error;
   }
-}
-
-/** Gives the replica one piece at a time, as it asks for them. */
-function paced(
-  index: LogIndex,
-  opening: Promise<MachineImage>,
-  owner: { isOver(): boolean; failed(error: Error): void },
-): StateImage {
-  async function* pieces(): AsyncGenerator<Uint8Array, undefined> {
-    const image = await opening;
-    assert(image.index === index, 'no batch comes between the request for an image and the image');
-    for await (const piece of image.pieces)
-      for (let at = 0; at < piece.length; at += 2 * PIECE_BYTES)
-        yield piece.subarray(at, at + 2 * PIECE_BYTES);
-  }
-  const source = pieces();
-  let ready: IteratorResult<Uint8Array, undefined> | undefined;
-  let resume = (): void => undefined;
-  let isClosed = false;
-  const fetch = async (): Promise<void> => {
-    ready = undefined;
-    try {
-      ready = await source.next();
-      if (!isClosed && !owner.isOver()) resume();
-    } catch (error) {
-      if (!isClosed && !owner.isOver()) owner.failed(error as Error);
-    }
-  };
-  void fetch();
-  return {
-    index,
-    waits(then) {
-      resume = then;
-      return ready === undefined || owner.isOver();
-    },
-    next() {
-      const piece = ready!.value;
-      if (piece !== undefined) void fetch();
-      return piece;
-    },
-    close() {
-      isClosed = true;
-      opening.then(
-        ({ end }) => end(),
-        () => undefined,
-      );
-    },
-  };
 }
