@@ -93,9 +93,12 @@ test('a client that disconnects, and a member with too many open backups', async
   const backup = new FakeBackup([Buffer.alloc(10), Buffer.alloc(10)]);
   setup.service.backups.push(backup);
   const stream = begin(setup);
+  // On a quiet thread, a flowing stream may end within one turn.
+  stream.call.flowing = false;
   while (stream.call.messages.length === 0) await turn();
   const unread = backup.pieces.length;
   stream.listener.onCancel();
+  stream.listener.onDrain();
   await turn();
   assert.equal(backup.closed, 1);
   assert.equal(backup.pieces.length, unread);
