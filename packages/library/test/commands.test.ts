@@ -4,8 +4,8 @@ import { describe, test } from 'node:test';
 import { eventually, until } from '@synod/network/test/until.ts';
 import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { PeerTalk } from '../src/machine/peer-talk.ts';
-import { encodeValue } from '../src/machine/values.ts';
 import type { ApplyContext } from '../src/replicate.ts';
+import { encodeValue } from '../src/values/encoding.ts';
 import { clusterOf, sums, sumsOnDisk } from './machines.ts';
 
 /** Keeps every command with its context. */

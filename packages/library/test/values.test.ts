@@ -6,9 +6,9 @@ import { runInNewContext } from 'node:vm';
 import { MalformedBytes } from '@synod/consensus';
 import { CLOCK } from '@synod/runtime/time/runtime.ts';
 import fc from 'fast-check';
-import { fingerprintOf } from '../src/machine/fingerprint.ts';
 import { imageOf, openImage } from '../src/machine/images.ts';
-import { decodeValue, encodeValue, ValueDecoder, ValueEncoder } from '../src/machine/values.ts';
+import { decodeValue, encodeValue, ValueDecoder, ValueEncoder } from '../src/values/encoding.ts';
+import { fingerprintOf } from '../src/values/fingerprint.ts';
 
 const back = <Value>(value: Value) => decodeValue(encodeValue(value, assert.fail)) as Value;
 

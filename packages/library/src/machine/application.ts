@@ -3,7 +3,7 @@ import { isAsyncFunction, isNativeError, isUint8Array } from 'node:util/types';
 import { type Clock, DiskFailure, MalformedBytes } from '@synod/consensus';
 import { checkWhole } from '@synod/sdk/argument-checks.ts';
 import { ClosedError, InvalidError } from '@synod/sdk/errors.ts';
-import { Fingerprinter, UNKNOWN } from './fingerprint.ts';
+import { Fingerprinter, UNKNOWN } from '../values/fingerprint.ts';
 import { nextTurn, type OpenedImage, type Pieces } from './images.ts';
 import { PIECE_BYTES } from './limits.ts';
 import type { CommandOutcome } from './remembered-ids.ts';

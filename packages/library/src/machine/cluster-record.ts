@@ -5,9 +5,9 @@ import { Origins } from '@synod/coordination/machine/origins.ts';
 import type { MemberCommand, MemberFailure } from '@synod/coordination/members/member-commands.ts';
 import { MemberDirectory } from '@synod/coordination/members/member-directory.ts';
 import type { MemberFacts } from '@synod/coordination/state/values.ts';
+import { asBuffer } from '../values/encoding.ts';
 import { type ComparisonRecord, MemberComparison } from './comparison.ts';
 import { type PackedOutcome, RememberedIds } from './remembered-ids.ts';
-import { asBuffer } from './values.ts';
 
 /** Rows of a table, in base64. */
 type SavedRows = readonly (readonly [key: string, value: string])[];

@@ -3,7 +3,7 @@
  * write a report. The leader puts what a majority reported into the log as a `verdict`, and every member compares its own report with it.
  */
 import { majoritySize } from '@synod/consensus';
-import { THROWN, UNKNOWN } from './fingerprint.ts';
+import { THROWN, UNKNOWN } from '../values/fingerprint.ts';
 import { CHECKED_ENTRIES_MAX } from './limits.ts';
 
 export type CheckStep =

@@ -3,8 +3,8 @@ import { hash } from 'node:crypto';
 import { ByteReader, ByteWriter, type Envelope, MalformedBytes } from '@synod/consensus';
 import type { MemberCommand } from '@synod/coordination/members/member-commands.ts';
 import { membersModule } from '@synod/coordination/members/members-module.ts';
+import { decodeValue, encodeValue, readString, writeString } from '../values/encoding.ts';
 import type { CheckStep } from './comparison.ts';
-import { decodeValue, encodeValue, readString, writeString } from './values.ts';
 
 const KIND = { members: 1, value: 2, codec: 3, comparison: 4 } as const;
 /** Earlier releases wrote commands as bare JSON, whose first byte is printable. */

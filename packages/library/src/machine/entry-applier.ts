@@ -1,16 +1,16 @@
 /** Applies log entries to the library's record and to the application's machine. What it decides depends only on the log. */
 import { type Clock, decodeEnvelope, type Entry, type Envelope } from '@synod/consensus';
 import { InvalidError } from '@synod/sdk/errors.ts';
+import { asBuffer, decodeValue } from '../values/encoding.ts';
+import { fingerprintOf, THROWN, UNKNOWN } from '../values/fingerprint.ts';
 import type { Application, FreshOutcome } from './application.ts';
 import type { ClusterRecord } from './cluster-record.ts';
 import type { CheckStep, StateDifference } from './comparison.ts';
 import { decodeBody, type LoggedCommand, randomOf } from './entries.ts';
-import { fingerprintOf, THROWN, UNKNOWN } from './fingerprint.ts';
 import { DIGEST_PAUSE_FACTOR, REPLAY_DIGEST_PAUSE_FACTOR } from './limits.ts';
 import { type CommandOutcome, packOutcome } from './remembered-ids.ts';
 import type { NotedOutcome } from './state-files.ts';
 import type { CommittedCommand } from './state-machines.ts';
-import { asBuffer, decodeValue } from './values.ts';
 
 export interface ApplierPorts {
   readonly clock: Clock;

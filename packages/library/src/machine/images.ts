@@ -10,10 +10,10 @@ import { crc32 } from 'node:zlib';
 import { type Clock, crc32c, MalformedBytes } from '@synod/consensus';
 import { toJson } from '@synod/sdk/argument-checks.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
+import { asBuffer, ValueDecoder, ValueEncoder } from '../values/encoding.ts';
+import type { OnLoss } from '../values/shapes.ts';
 import type { SavedRecord } from './cluster-record.ts';
 import { PIECE_BYTES } from './limits.ts';
-import type { OnLoss } from './value-shapes.ts';
-import { asBuffer, ValueDecoder, ValueEncoder } from './values.ts';
 
 export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 

@@ -12,6 +12,8 @@ import {
   type SynodError,
   TimeoutError,
 } from '@synod/sdk/errors.ts';
+import { copyValue, decodeValue, encodeValue } from '../values/encoding.ts';
+import type { OnLoss } from '../values/shapes.ts';
 import { type Abilities, runBy } from './cluster-record.ts';
 import { describeDifference, describeDispute } from './comparison.ts';
 import { encodeBody, type LoggedCommand } from './entries.ts';
@@ -20,8 +22,6 @@ import type { MachineImage } from './paced-image.ts';
 import type { PeerTalk } from './peer-talk.ts';
 import type { CommandOutcome } from './remembered-ids.ts';
 import { STALLED, type UserMachine } from './user-machine.ts';
-import type { OnLoss } from './value-shapes.ts';
-import { copyValue, decodeValue, encodeValue } from './values.ts';
 
 export interface MachineCallsParts {
   readonly state: UserMachine;

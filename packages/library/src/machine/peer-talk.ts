@@ -8,10 +8,10 @@ import {
   type Transport,
 } from '@synod/consensus';
 import { refined } from '@synod/coordination/control/cluster-clock.ts';
+import { decodeValue, encodeValue } from '../values/encoding.ts';
 import { type CheckStep, type ComparisonReport, tally } from './comparison.ts';
 import { STALLED_TICKS, TICKS_PER_ELECTION } from './limits.ts';
 import type { UserMachine } from './user-machine.ts';
-import { decodeValue, encodeValue } from './values.ts';
 
 type PeerWord =
   | { readonly kind: 'askClock' }

@@ -1,6 +1,7 @@
 /** The ids of the latest commands, with their outcomes. Which ids are remembered depends only on the log. */
+
+import { asBuffer, decodeValue, encodeValue } from '../values/encoding.ts';
 import { REMEMBERED_RESULT_BYTES_MAX } from './limits.ts';
-import { asBuffer, decodeValue, encodeValue } from './values.ts';
 
 export type CommandOutcome =
   | { readonly kind: 'done' | 'thrown'; readonly value: unknown }

@@ -1,10 +1,10 @@
 /** The files of a replicated machine, beside the replica's journal and snapshots. Errors of the disk are rejections with DiskFailure. */
 import { type Clock, type Disk, type DiskCallback, DiskFailure, MalformedBytes } from '@synod/consensus';
 import { SNAPSHOT_BYTES_PER_SYNC } from '@synod/consensus/replica/limits.ts';
+import { decodeValue, encodeValue } from '../values/encoding.ts';
 import { ImageFrameReader, ImageFrameWriter, JSON_SIGNPOST, type Pieces } from './images.ts';
 import { PIECE_BYTES } from './limits.ts';
 import type { PackedOutcome } from './remembered-ids.ts';
-import { decodeValue, encodeValue } from './values.ts';
 
 const STATE = 'state.bin';
 /** The state as long as a member knows only JSON. Afterwards the signpost. */

@@ -17,6 +17,7 @@ import {
 } from '@synod/consensus';
 import type { MemberFacts } from '@synod/coordination/state/values.ts';
 import { ClosedError, InvalidError } from '@synod/sdk/errors.ts';
+import type { OnLoss } from '../values/shapes.ts';
 import { type AnyMachine, Application } from './application.ts';
 import { ClusterRecord } from './cluster-record.ts';
 import { describeDifference, type StateDifference } from './comparison.ts';
@@ -34,7 +35,6 @@ import { ENTRY_OVERHEAD_BYTES, SMALL_STATE_BYTES, STALLED_TICKS, UNSAVED_LOG_BYT
 import { type MachineImage, paced } from './paced-image.ts';
 import { StateFiles } from './state-files.ts';
 import type { Awaitable } from './state-machines.ts';
-import type { OnLoss } from './value-shapes.ts';
 
 export interface UserMachineParts extends ApplierPorts {
   readonly machine: AnyMachine;

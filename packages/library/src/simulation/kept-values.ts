@@ -1,7 +1,7 @@
 /** Keeps what a machine returned, and says where two such values differ. It does not use the fingerprints by which members compare. */
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { isMap } from 'node:util/types';
-import { decodeValue, encodeValue } from '../machine/values.ts';
+import { decodeValue, encodeValue } from '../values/encoding.ts';
 
 /** A value is encoded, because it may be a part of the state. */
 export type KeptValue =

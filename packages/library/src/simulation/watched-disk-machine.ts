@@ -6,7 +6,7 @@ import { clearTimeout, setTimeout } from 'node:timers';
 import { isNativeError } from 'node:util/types';
 import type { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
 import type { Awaitable, CommittedCommand, DiskMachine } from '../machine/state-machines.ts';
-import { copyValue } from '../machine/values.ts';
+import { copyValue } from '../values/encoding.ts';
 import type { NumberedCommand } from './command-ledger.ts';
 import { type KeptValue, keep, keepError } from './kept-values.ts';
 import { CAUSES } from './likely-causes.ts';

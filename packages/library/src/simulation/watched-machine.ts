@@ -2,7 +2,7 @@
 import type { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
 import type { AnyMachine } from '../machine/application.ts';
 import type { CommandCodec, MachineSettings } from '../machine/state-machines.ts';
-import { asBuffer } from '../machine/values.ts';
+import { asBuffer } from '../values/encoding.ts';
 import type { CommandLedger, NumberedCommand } from './command-ledger.ts';
 import { type KeptValue, messageOf } from './kept-values.ts';
 import { CAUSES, formOf, impurityOf, type MachinePast } from './likely-causes.ts';

@@ -4,7 +4,7 @@
  * releases: a date counts as its text, and an undefined field as missing. Fingerprints are in the log, so this function never changes.
  */
 import { crc32 } from 'node:zlib';
-import { shapeOf, TAG } from './value-shapes.ts';
+import { shapeOf, TAG } from './shapes.ts';
 
 /** No value has these fingerprints. */
 export const UNKNOWN = 0;

@@ -4,7 +4,7 @@
  */
 import { ByteReader, ByteWriter, latin1Decode, MalformedBytes } from '@synod/consensus';
 import { InvalidError } from '@synod/sdk/errors.ts';
-import { type OnLoss, shapeOf, TAG } from './value-shapes.ts';
+import { type OnLoss, shapeOf, TAG } from './shapes.ts';
 
 /** V8 refuses a Map with more than twice as many entries. */
 const OBJECTS_A_MAP = 2 ** 23;
