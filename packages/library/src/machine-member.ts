@@ -39,6 +39,7 @@ import {
   RETRY_ELECTIONS,
   TICKS_PER_ELECTION,
   TIMEOUT_ELECTIONS,
+  WARNINGS_MAX,
 } from './machine/limits.ts';
 import { errorOf, MachineCalls } from './machine/machine-calls.ts';
 import type { MachineImage } from './machine/paced-image.ts';
@@ -66,6 +67,8 @@ export type MachineMemberEvent =
   /** The list of members may have changed. */
   | { readonly kind: 'listChanged' }
   | { readonly kind: 'differs'; readonly difference: StateDifference }
+  /** No member stops for it. */
+  | { readonly kind: 'digestsDiffer'; readonly message: string }
   /** The member takes no more calls. Its owner closes it. */
   | { readonly kind: 'failed'; readonly reason: string };
 
@@ -119,7 +122,8 @@ export class MachineMember {
   private ticks = 0;
   /** The tick at which this member found its own start in the log. */
   private announcedAt: number | undefined;
-  private readonly warnings = new Set<string>();
+  /** Each is logged once. */
+  readonly warnings = new Set<string>();
   private hasEnded = false;
   private stopping: Promise<void> | undefined;
 
@@ -131,9 +135,16 @@ export class MachineMember {
       founders: parts.identity.founders.map((founder) => ({ ...founder, clientUrls: [], isLearner: false })),
       hasAnnounced: () => this.hasAnnounced,
       applied: (origin, outcome) => this.running?.proposals.result(origin, outcome),
-      membersChanged: () => parts.observe({ kind: 'listChanged' }),
+      membersChanged: () => {
+        if (this.hasAnnounced) this.state.feed.endReplay();
+        parts.observe({ kind: 'listChanged' });
+      },
       advanced: () => this.advance(),
-      onLoss: (what) => this.warnOnce(`The result of \`save\` has ${what}. \`load\` must rebuild it.`),
+      warn: (message) => this.warnOnce(message),
+      digestsDiffer: (message) => {
+        this.warnOnce(message);
+        parts.observe({ kind: 'digestsDiffer', message });
+      },
       deviationAccepted: (difference) =>
         this.warnOnce(
           `Replaying the log changed ${describeDifference(difference)}, and no majority has the earlier state. ${LIKELY_CAUSES}`,
@@ -245,6 +256,7 @@ export class MachineMember {
   /** Takes no more calls, and goes on voting. @param why continues "This member" */
   end(why: string): void {
     this.hasEnded = true;
+    this.state.end();
     this.running?.calls.end(why);
     this.running?.trial.stop(why);
     this.running?.proposals.stop();
@@ -282,17 +294,17 @@ export class MachineMember {
   }
 
   private warnOnce(message: string): void {
-    if (!this.warnings.has(message)) this.parts.log.warn(message);
+    if (this.warnings.has(message) || this.warnings.size === WARNINGS_MAX) return;
+    this.parts.log.warn(message);
     this.warnings.add(message);
   }
 
   /** Makes the name, the version and this start known. The others then notice if this member comes back without its data. */
   private announcer(replica: Replica, proposals: Proposals<CommandOutcome>): UpgradeTrial {
     const { name, peerUrls, clock, upgradeTrialMs = 0 } = this.parts;
-    const { version, machine } = this.state.application;
     return new UpgradeTrial({
       self: this.id,
-      own: { version, hasCodec: machine.commandCodec !== undefined },
+      own: this.state.values.abilities,
       trialMs: upgradeTrialMs,
       record: this.state.record,
       replica,
@@ -383,8 +395,6 @@ export class MachineMember {
       talk,
       rememberedIds,
       isIntroduced: () => this.isIntroduced(talk),
-      onLoss: (what) =>
-        this.warnOnce(`A command has ${what}. Submit plain data, or give the machine a \`commandCodec\`.`),
     });
     return { replica, life, proposals, membership, talk, calls, trial: this.announcer(replica, proposals) };
   }

@@ -16,6 +16,7 @@ import { type RecoverOptions, recoverSurvivor, type SurvivorFacts } from './surv
 
 export type { LeaderJob } from './leader-jobs.ts';
 export type { ReplicationLogger } from './library-log.ts';
+export type { FeedEntry, FeedEvent } from './machine/command-feed.ts';
 export type { StateDifference } from './machine/comparison.ts';
 export type {
   ApplyContext,
@@ -35,6 +36,7 @@ export type { ReplicatedState, ReplicationEvents } from './replicated-state.ts';
 export type { ReplicationOptions } from './replication-options.ts';
 export type { ReplicaMemberStatus, ReplicationFailure, ReplicationStatus } from './replication-status.ts';
 export type { RecoverOptions, SurvivorFacts } from './survivor.ts';
+export type { ClassCodec, CyclicClassCodec, ValueClass, ValueClasses } from './values/classes.ts';
 
 /**
  * Opens this member of a replicated state. Resolves when it has its data and takes part; commands wait for a majority.

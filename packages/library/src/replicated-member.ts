@@ -1,4 +1,5 @@
 /** The object that `replicate()` returns: it ticks the member, and stands between it and the application's listeners and jobs. */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type Observer, memberId as toMemberId } from '@synod/consensus';
@@ -9,10 +10,11 @@ import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
 import { CLOCK } from '@synod/runtime/time/runtime.ts';
 import { checkChoice } from '@synod/sdk/argument-checks.ts';
-import { orAborted } from '@synod/sdk/cancellation.ts';
+import { type Cancellable, orAborted } from '@synod/sdk/cancellation.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
 import { type LeaderJob, LeaderJobs } from './leader-jobs.ts';
 import { runBy } from './machine/cluster-record.ts';
+import type { FeedEvent } from './machine/command-feed.ts';
 import { TICK_SPREAD, TICKS_PER_ELECTION } from './machine/limits.ts';
 import type { MachineImage } from './machine/paced-image.ts';
 import { type WrittenBackup, writeBackup } from './machine-backups.ts';
@@ -37,6 +39,7 @@ const METHOD_OPTIONS = {
   submit: ['id', 'signal'],
   ask: ['stale', 'signal'],
   backup: ['stale', 'signal'],
+  follow: ['signal'],
   addMember: ['votes'],
 };
 /** Data that is passed as options by mistake may have any number of names. */
@@ -153,6 +156,11 @@ export class ReplicatedMember<Command, Result, Query, Answer>
     return this.counts.reads.measure(this.member.ask(query, this.checked('ask', options))) as Promise<Answer>;
   }
 
+  follow(options?: Cancellable): AsyncIterableIterator<FeedEvent<Command, Result>> {
+    const events = this.member.state.feed.follow(this.checked('follow', options)?.signal);
+    return events as AsyncIterableIterator<FeedEvent<Command, Result>>;
+  }
+
   on<Name extends EventName>(event: Name, listener: Listener<Name>): this {
     checkFunction('The listener', listener);
     this.listenersOf(event).add(listener);
@@ -217,6 +225,7 @@ export class ReplicatedMember<Command, Result, Query, Answer>
       upgrade: member.trial!.status,
       pendingCommands: member.pendingCount,
       doubt: member.doubt,
+      warnings: [...member.warnings],
       failure,
       members: this.seenMembers(),
     };
@@ -314,7 +323,7 @@ export class ReplicatedMember<Command, Result, Query, Answer>
       // Some reasons of the replica are a bare cause.
       const remedy = event.reason.endsWith('.') ? '' : '. Remove the cause, and open the member again.';
       this.fail({ kind: differs ? 'differs' : 'broken', reason: event.reason + remedy });
-    } else if (event.kind !== 'listChanged') this.replicaLog.observe(event);
+    } else if (event.kind !== 'listChanged' && event.kind !== 'digestsDiffer') this.replicaLog.observe(event);
     this.reviewSoon();
   }
 

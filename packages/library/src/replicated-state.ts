@@ -1,5 +1,7 @@
 /** What an application can do with a member. */
+import type { Cancellable } from '@synod/sdk/cancellation.ts';
 import type { LeaderJob } from './leader-jobs.ts';
+import type { FeedEvent } from './machine/command-feed.ts';
 import type { StateDifference } from './machine/comparison.ts';
 import type { WrittenBackup } from './machine-backups.ts';
 import type { AskOptions, SubmitOptions } from './machine-member.ts';
@@ -15,6 +17,11 @@ export interface ReplicatedState<Command, Result, Query, Answer> extends AsyncDi
   submit(command: Command, options?: SubmitOptions): Promise<Result>;
   /** Asks this member's state, once it has everything that was answered anywhere before. */
   ask(query: Query, options?: AskOptions): Promise<Answer>;
+  /**
+   * The commands that this member applies from now on, in order, whoever submitted them. The first event is a `reset`. A slow reader
+   * holds up nobody. The events end when the signal fires, or the member fails or closes.
+   */
+  follow(options?: Cancellable): AsyncIterableIterator<FeedEvent<Command, Result>>;
   /** The name of the leader, as far as this member knows. */
   readonly leader: string | undefined;
   /** Whether this member leads, as far as it knows. False once it has failed or is closing. */

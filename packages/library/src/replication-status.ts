@@ -34,6 +34,8 @@ export interface ReplicationStatus {
   readonly pendingCommands: number;
   /** Why its state gives no answers now, for example while it fetches another member's. */
   readonly doubt: string | undefined;
+  /** What this member has logged about the machine since its start, such as a state that cannot be saved. */
+  readonly warnings: readonly string[];
   /** Why `failed` has resolved. */
   readonly failure: ReplicationFailure | undefined;
   /** All members, this one included. */

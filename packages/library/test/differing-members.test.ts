@@ -108,7 +108,7 @@ test('RM3 a verdict has only what a majority knows, and a tie needs every voter'
       isDigestWhole: true,
       deviation: undefined,
     }));
-    const result = tally(reports, voters);
+    const result = tally(reports, voters, false);
     return result.kind === 'verdict' ? [...result.report.outcomes] : result.kind;
   };
   assert.equal(verdictOf(3, [5]), 'incomplete');
@@ -116,4 +116,29 @@ test('RM3 a verdict has only what a majority knows, and a tie needs every voter'
   assert.deepEqual(verdictOf(3, [5], [6], [6]), [6]);
   assert.deepEqual(verdictOf(3, [5], [6], [7]), [5]);
   assert.deepEqual(verdictOf(3, [4, 5, 6], [0, 6]), [0, 0, 6]);
+});
+
+test('RM11 a digest counts only if a majority has it, and differing digests wait for the other voters', () => {
+  const verdictOf = (digests: number[], isOverdue = false) => {
+    const common = {
+      index: 9,
+      outcomes: Uint32Array.of(5),
+      digest: 0,
+      isDigestWhole: true,
+      deviation: undefined,
+    };
+    const result = tally(
+      digests.map((graphDigest) => ({ ...common, graphDigest })),
+      3,
+      isOverdue,
+    );
+    if (result.kind !== 'verdict') return result.kind;
+    return result.isSplit ? 'split' : result.report.graphDigest;
+  };
+  assert.equal(verdictOf([7, 7]), 7);
+  assert.equal(verdictOf([7, 0]), 0);
+  assert.equal(verdictOf([7, 8]), 'incomplete');
+  assert.equal(verdictOf([7, 8], true), 'split');
+  assert.equal(verdictOf([7, 8, 8]), 8);
+  assert.equal(verdictOf([7, 8, 9]), 'split');
 });

@@ -1,5 +1,7 @@
 /** The encoding and the fingerprint of an application's values, and the image that holds them. */
+
 import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
@@ -7,10 +9,14 @@ import { MalformedBytes } from '@synod/consensus';
 import { CLOCK } from '@synod/runtime/time/runtime.ts';
 import fc from 'fast-check';
 import { imageOf, openImage } from '../src/machine/images.ts';
+import { classTableOf, hasPrivateState, NO_CLASSES } from '../src/values/classes.ts';
 import { decodeValue, encodeValue, ValueDecoder, ValueEncoder } from '../src/values/encoding.ts';
 import { fingerprintOf } from '../src/values/fingerprint.ts';
+import { asJsonValue } from '../src/values/json-values.ts';
+import type { ValueLoss } from '../src/values/shapes.ts';
 
-const back = <Value>(value: Value) => decodeValue(encodeValue(value, assert.fail)) as Value;
+const EXACT = { classes: NO_CLASSES, onLoss: ({ what }: ValueLoss) => assert.fail(what) };
+const back = <Value>(value: Value) => decodeValue(encodeValue(value, EXACT)) as Value;
 
 test('RM7 any value comes back as it went in, in pieces of any size', () => {
   const values = fc.anything({
@@ -25,8 +31,8 @@ test('RM7 any value comes back as it went in, in pieces of any size', () => {
   });
   fc.assert(
     fc.property(values, fc.integer({ min: 1, max: 50 }), (value, pieceBytes) => {
-      const encoder = new ValueEncoder(value, assert.fail);
-      const decoder = new ValueDecoder();
+      const encoder = new ValueEncoder(value, EXACT);
+      const decoder = new ValueDecoder(NO_CLASSES);
       while (!decoder.write(encoder.next(pieceBytes)!));
       assert.deepEqual(decoder.value, value);
       assert.equal(fingerprintOf(decoder.value), fingerprintOf(value));
@@ -59,9 +65,9 @@ test('RM7 what JSON changes is kept, and so are shared objects, cycles and long 
   account.owners.push(account);
   const { byId, byName } = back({ byId: account, byName: account });
   assert.ok(byId === byName && byId.owners[0] === byId);
-  let chain: object = account;
+  let chain: object = {};
   for (let length = 0; length < 30_000; length++) chain = { chain };
-  assert.equal(fingerprintOf(back(chain)), fingerprintOf(chain));
+  assert.equal(fingerprintOf(back(chain)), fingerprintOf(chain) || assert.fail());
 });
 
 test('the encoding and the fingerprint are stored formats', () => {
@@ -79,7 +85,7 @@ test('an instance of a class is stored as JSON stored it, and the loss is told',
   const value = [new Money(), new URL('http://a/'), { run() {} }];
   const losses: string[] = [];
   assert.deepEqual(
-    decodeValue(encodeValue(value, (what) => losses.push(what))),
+    decodeValue(encodeValue(value, { ...EXACT, onLoss: ({ what }) => losses.push(what) })),
     JSON.parse(JSON.stringify(value)),
   );
   assert.match(losses.join(), /Money.*URL.*function/);
@@ -102,13 +108,62 @@ test('a fingerprint tells content apart, but not what a correct `load` may chang
     { a: 2, b: 1 },
     new Set([1, 2]),
   ];
-  assert.equal(new Set(values.map(fingerprintOf)).size, values.length);
+  assert.equal(new Set(values.map((value) => fingerprintOf(value))).size, values.length);
   assert.equal(fingerprintOf({ toJSON: assert.fail }), 0);
   const shared = [1];
   assert.equal(
     fingerprintOf({ a: shared, b: shared, c: new Set([1, 2]), d: new Date(0), e: undefined }),
     fingerprintOf({ d: new Date(0).toJSON(), c: new Set([2, 1]), b: [1], a: [1] }),
   );
+});
+
+test('private fields are found in the source of a class and of its bases, and other private members are not', () => {
+  class Account {
+    #cents = 0;
+    pay = () => this.#cents++;
+  }
+  class Stateless {
+    static #made = 0;
+    colour = '#fff';
+    #count() {
+      return Stateless.#made++;
+    }
+    get #twice() {
+      return this.#count() * 2;
+    }
+    show = () => this.#twice;
+  }
+  const compiled = runInNewContext(
+    '(class { constructor() { _cents.set(this, 0); } pay() { __privateSet(this, _cents, 1); } })',
+  );
+  const types = [Account, class extends Account {}, compiled, Stateless, EventEmitter, Map];
+  assert.deepEqual(
+    types.map(({ prototype }) => hasPrivateState(prototype)),
+    [true, true, true, false, false, false],
+  );
+  assert.throws(() => classTableOf({ Account }), /Account: \{ type: Account, save, load \}/);
+  assert.throws(() => classTableOf([Stateless] as never), /under a name/);
+});
+
+test('an instance that only `load` can make is refused in a cycle, and so is a class that the reader lacks', () => {
+  class Link {
+    next: unknown;
+  }
+  const load = (next: unknown) => Object.assign(new Link(), { next });
+  const classes = classTableOf({ Link: { type: Link, save: ({ next }: Link) => next, load } });
+  const link = load(1);
+  const bytes = encodeValue([link, link], { ...EXACT, classes });
+  assert.deepEqual(decodeValue(bytes, classes), [link, link]);
+  assert.throws(() => decodeValue(bytes), /instance of Link, and this machine lacks that class/);
+  link.next = [link];
+  assert.throws(() => encodeValue(link, { ...EXACT, classes }), /needs `create` and `fill`/);
+});
+
+test("JSON's values are given only where JSON can hold the whole", () => {
+  assert.deepEqual(asJsonValue({ at: new Date(0), no: undefined }), { at: '1970-01-01T00:00:00.000Z' });
+  let shared: unknown = [];
+  for (let depth = 0; depth < 60; depth++) shared = [shared, shared];
+  for (const value of [[new Map([[1, 2]])], [1n], shared]) assert.ok(asJsonValue(value) === value);
 });
 
 test('an image that is cut or changed anywhere is refused', async () => {

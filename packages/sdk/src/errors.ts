@@ -85,10 +85,13 @@ export function asHarmless(error: unknown): unknown {
 /** A write is never sent a second time when the first may have taken effect. */
 export class OutcomeUnknownError extends SynodError {
   override readonly name = 'OutcomeUnknownError';
-  constructor(what: string, options?: ErrorOptions & { readonly remedy?: string }) {
+  constructor(
+    what: string,
+    options?: ErrorOptions & { readonly remedy?: string; readonly isWhole?: boolean },
+  ) {
     super(
       'OUTCOME_UNKNOWN',
-      `The write was sent but not answered (${what}). It may have taken effect`,
+      options?.isWhole ? what : `The write was sent but not answered (${what}). It may have taken effect`,
       options?.remedy ??
         'Read the key before you write again, or write in a transaction that compares its revision.',
       options,

@@ -1,10 +1,10 @@
 /** The calls into an application's machine. Both kinds get one shape, and an error names the function that threw it. */
 import { isAsyncFunction, isNativeError, isUint8Array } from 'node:util/types';
-import { type Clock, DiskFailure, MalformedBytes } from '@synod/consensus';
-import { checkWhole } from '@synod/sdk/argument-checks.ts';
+import { DiskFailure, MalformedBytes } from '@synod/consensus';
+import { checkChoice, checkWhole } from '@synod/sdk/argument-checks.ts';
 import { ClosedError, InvalidError } from '@synod/sdk/errors.ts';
-import { Fingerprinter, UNKNOWN } from '../values/fingerprint.ts';
-import { nextTurn, type OpenedImage, type Pieces } from './images.ts';
+import { type ClassTable, classTableOf } from '../values/classes.ts';
+import type { OpenedImage, Pieces } from './images.ts';
 import { PIECE_BYTES } from './limits.ts';
 import type { CommandOutcome } from './remembered-ids.ts';
 import type { Awaitable, CommittedCommand, DiskMachine, MachineFunctions } from './state-machines.ts';
@@ -38,6 +38,12 @@ export function checkMachine(machine: AnyMachine): void {
       `Remove \`async\`, or write a DiskMachine, which has ${ON_DISK.join(', ')}.`,
     );
   checkWhole('machineVersion', machine.machineVersion, 1, Number.MAX_SAFE_INTEGER);
+  checkChoice('valueFormat', machine.valueFormat, ['exact', 'json']);
+  if (classTableOf(machine.valueClasses).names.size > 0 && machine.valueFormat === 'json')
+    throw new InvalidError(
+      "JSON keeps no classes, but the machine has `valueClasses` and `valueFormat: 'json'`",
+      'Leave one of them out.',
+    );
   const { commandCodec: codec } = machine;
   if (codec !== undefined && (typeof codec?.encode !== 'function' || typeof codec.decode !== 'function'))
     throw new InvalidError('`commandCodec` is incomplete', 'Give it the functions `encode` and `decode`.');
@@ -46,6 +52,9 @@ export function checkMachine(machine: AnyMachine): void {
 export class Application {
   readonly machine: AnyMachine;
   readonly version: number;
+  readonly classes: ClassTable;
+  /** Undefined: as the cluster has them. */
+  readonly values: 'exact' | 'json' | undefined;
   /** One of the two is defined. */
   readonly onDisk: OnDisk | undefined;
   private readonly inMemory: InMemory | undefined;
@@ -56,6 +65,8 @@ export class Application {
   constructor(machine: AnyMachine) {
     this.machine = machine;
     this.version = machine.machineVersion ?? 1;
+    this.classes = classTableOf(machine.valueClasses);
+    this.values = this.classes.names.size > 0 ? 'exact' : machine.valueFormat;
     if (isOnDisk(machine)) this.onDisk = machine;
     else this.inMemory = machine;
   }
@@ -134,33 +145,25 @@ export class Application {
     return { pieces: pieces(), end };
   }
 
+  /** Only for a machine in memory. */
+  load(saved: unknown): Promise<void> {
+    return called('load', () => this.inMemory!.load(saved));
+  }
+
+  /** Only for a machine on disk. */
   async restore(image: OpenedImage): Promise<void> {
-    if (this.onDisk === undefined) {
-      const saved = await image.value();
-      await image.finish();
-      await called('load', () => this.inMemory!.load(saved));
-    } else {
-      await called('restore', () => this.onDisk!.restore(image.stream));
-      await image.finish();
-      await this.commit(image.head.index);
-    }
+    await called('restore', () => this.onDisk!.restore(image.stream));
+    await image.finish();
+    await this.commit(image.head.index);
   }
 
   get isDigestWhole(): boolean {
     return this.inMemory !== undefined && this.machine.stateDigest === undefined;
   }
 
-  async digest(clock: Clock): Promise<number> {
-    const value = await (this.isDigestWhole
-      ? this.save()
-      : called('stateDigest', () => this.machine.stateDigest?.()));
-    if (value === undefined) return UNKNOWN;
-    const fingerprinter = new Fingerprinter(value);
-    for (;;) {
-      const digest = fingerprinter.next(PIECE_BYTES);
-      if (digest !== undefined) return digest;
-      await nextTurn(clock);
-    }
+  /** The value of which members compare a digest, or undefined. */
+  digested(): Promise<unknown> {
+    return this.isDigestWhole ? this.save() : called('stateDigest', () => this.machine.stateDigest?.());
   }
 
   async close(): Promise<void> {

@@ -20,6 +20,9 @@ export interface SavedRecord {
   readonly isPastJson?: boolean;
   readonly agreedVersion?: number;
   readonly usesCodec?: boolean;
+  readonly features?: readonly string[];
+  readonly hasJsonValues?: boolean;
+  readonly rebuiltClasses?: readonly string[];
   readonly time?: number;
   readonly ids?: Map<string, PackedOutcome>;
   readonly comparison?: ComparisonRecord | undefined;
@@ -27,6 +30,12 @@ export interface SavedRecord {
 
 const ANNOUNCEMENT = 'machine-version:';
 const HAS_CODEC = 'command-codec';
+/** Every member announces it, from release 0.12 on. */
+const KNOWS_GRAPHS = 'knows-graphs';
+const FEATURE = 'feature:';
+export const EXACT_VALUES = 'exact-values';
+/** Precedes the name of a class in a feature. */
+export const CLASS = 'class:';
 /** Precedes the words for what a member runs, if it announces less. */
 const RUNS = 'runs:';
 
@@ -34,26 +43,42 @@ export interface Abilities {
   /** The `machineVersion`, or 0 where `announcedVersion` is undefined. */
   readonly version: number;
   readonly hasCodec: boolean;
+  /** EXACT_VALUES and classes, sorted. */
+  readonly features: readonly string[];
 }
 
 /** A member publishes its version in the place of client URLs, which earlier releases store and ignore. */
 export function announcementOf(runs: Abilities, announces = runs): string[] {
-  const [words, own] = [announces, runs].map(({ version, hasCodec }) => [
+  const [words, own] = [announces, runs].map(({ version, hasCodec, features }) => [
     ...(version > 0 ? [`${ANNOUNCEMENT}${version}`] : []),
     ...(hasCodec ? [HAS_CODEC] : []),
+    ...features.map((feature) => FEATURE + feature),
   ]) as [string[], string[]];
-  return words.join() === own.join() ? words : [...words, ...own.map((word) => RUNS + word)];
+  return [...words, ...(words.join() === own.join() ? [] : own.map((word) => RUNS + word)), KNOWS_GRAPHS];
 }
 
 export function announcedBy(member: MemberFacts): Abilities {
-  return { version: announcedVersion(member) ?? 0, hasCodec: member.clientUrls.includes(HAS_CODEC) };
+  const { clientUrls } = member;
+  return {
+    version: announcedVersion(member) ?? 0,
+    hasCodec: clientUrls.includes(HAS_CODEC),
+    features: after(FEATURE, clientUrls),
+  };
 }
 
 export function runBy(member: MemberFacts): Abilities {
-  const clientUrls = member.clientUrls
-    .filter((word) => word.startsWith(RUNS))
-    .map((word) => word.slice(RUNS.length));
+  const clientUrls = after(RUNS, member.clientUrls);
   return announcedBy(clientUrls.length === 0 ? member : { ...member, clientUrls });
+}
+
+export function after(prefix: string, words: readonly string[]): string[] {
+  return words.filter((word) => word.startsWith(prefix)).map((word) => word.slice(prefix.length));
+}
+
+export function commonFeatures(all: readonly Abilities[]): string[] {
+  return (all[0]?.features ?? []).filter((feature) =>
+    all.every(({ features }) => features.includes(feature)),
+  );
 }
 
 /** Undefined: the member has never started, runs a release that knows only JSON, or keeps the way back to one. */
@@ -74,6 +99,12 @@ export class ClusterRecord {
   agreedVersion = 1;
   /** The log has a command of a `commandCodec`. Only rises. */
   usesCodec = false;
+  /** What all members that had started have announced at some time. Only grows, and is replaced when it does. */
+  features: readonly string[] = [];
+  /** The cluster comes from a release that stored JSON, and its programs have not asked for exact values. */
+  hasJsonValues = false;
+  /** Classes with private fields that `load` rebuilt from an earlier release's snapshot. They stay saved as that release saved them. */
+  rebuiltClasses: readonly string[] = [];
   /** The time of the last command. Only rises. */
   time = 0;
 
@@ -107,9 +138,29 @@ export class ClusterRecord {
   changeMembers(command: MemberCommand): MemberFailure | undefined {
     const failure = this.directory.change(command);
     const [lowest = 0] = this.members.map((member) => announcedVersion(member) ?? 0).sort((a, b) => a - b);
-    this.isPastJson ||= lowest > 0;
+    if (lowest > 0) this.leaveJson();
     this.agreedVersion = Math.max(this.agreedVersion, lowest);
+    const gained = commonFeatures(this.started.map(announcedBy)).filter(
+      (one) => !this.features.includes(one),
+    );
+    if (gained.length > 0) this.features = [...this.features, ...gained].sort();
+    this.hasJsonValues &&= !this.features.includes(EXACT_VALUES);
     return failure;
+  }
+
+  /** Releases 0.9.1 to 0.11 change to exact values by themselves. */
+  leaveJson(): void {
+    if (!this.isPastJson && this.hasOlderRelease) this.hasJsonValues = false;
+    this.isPastJson = true;
+  }
+
+  /** Whether a member has last started with a release up to 0.11. */
+  get hasOlderRelease(): boolean {
+    return this.started.some(({ clientUrls }) => !clientUrls.includes(KNOWS_GRAPHS));
+  }
+
+  private get started(): MemberFacts[] {
+    return [...this.members.filter(({ clientUrls }) => clientUrls.length > 0), ...this.jsonMembers];
   }
 
   /** The members that the first command of a codec waits for. A member that drops its codec later holds nobody back. */
@@ -131,6 +182,9 @@ export class ClusterRecord {
       isPastJson: this.isPastJson,
       agreedVersion: this.agreedVersion,
       usesCodec: this.usesCodec,
+      features: this.features,
+      hasJsonValues: this.hasJsonValues,
+      rebuiltClasses: this.rebuiltClasses,
       time: this.time,
       ids: this.ids.outcomes,
       comparison: this.comparison.record,
@@ -146,6 +200,9 @@ export class ClusterRecord {
     this.origins.load();
     this.directory.load();
     this.usesCodec = saved.usesCodec ?? false;
+    this.features = saved.features ?? [];
+    this.hasJsonValues = saved.hasJsonValues ?? false;
+    this.rebuiltClasses = saved.rebuiltClasses ?? [];
     this.isPastJson = saved.isPastJson ?? false;
     this.agreedVersion = saved.agreedVersion ?? 1;
     this.time = saved.time ?? 0;

@@ -8,15 +8,25 @@ import { CHECKED_ENTRIES_MAX } from './limits.ts';
 
 export type CheckStep =
   | { readonly kind: 'check'; readonly withDigest: boolean }
-  | { readonly kind: 'verdict'; readonly report: ComparisonReport };
+  | { readonly kind: 'verdict'; readonly report: ComparisonReport; readonly isSplit?: boolean };
 
-export interface ComparisonReport {
+/** At most one is known. Releases up to 0.11 ignore the second. */
+export interface ReportedDigests {
+  /** The fingerprint of the state, or UNKNOWN. */
+  readonly digest: number;
+  readonly graphDigest?: number;
+}
+
+/** How a member's digest compares with the verdict's. `split`: the digests differed, and none had a majority. */
+export type DigestMatch = 'equal' | 'different' | 'split' | 'unknown' | 'untaken';
+
+const DIGESTS = ['digest', 'graphDigest'] as const;
+
+export interface ComparisonReport extends ReportedDigests {
   /** The index of the check. */
   readonly index: number;
   /** The fingerprints of the entries just before the check. */
   readonly outcomes: Uint32Array;
-  /** The fingerprint of the state, or UNKNOWN. */
-  readonly digest: number;
   /** Whether equal digests show that the states are equal. An application's own digest may cover only a part. */
   readonly isDigestWhole: boolean;
   /** Where a replay of the log contradicted an earlier verdict. */
@@ -48,7 +58,7 @@ export interface ComparisonRecord {
 export class MemberComparison {
   readonly record: ComparisonRecord;
   /** Whether the open check came after this member's start. */
-  private isCheckLive = false;
+  isCheckLive = false;
 
   constructor(record?: ComparisonRecord) {
     this.record = record ?? {
@@ -72,13 +82,22 @@ export class MemberComparison {
       record.firstIndex += record.outcomes.splice(0, CHECKED_ENTRIES_MAX / 2).length;
   }
 
-  check(state: Pick<ComparisonReport, 'index' | 'digest' | 'isDigestWhole'>, isLive: boolean): void {
+  check(state: Omit<ComparisonReport, 'outcomes' | 'deviation'>, isLive: boolean): void {
     const { record } = this;
     const outcomes = new Uint32Array(record.outcomes.length === 0 ? 0 : state.index - record.firstIndex);
     outcomes.set(record.outcomes);
     record.outcomes = [];
     record.report = { ...state, outcomes, deviation: record.deviation };
     this.isCheckLive = isLive;
+  }
+
+  /** Ask before `hear`. */
+  matchOf({ report: verdict, isSplit }: Extract<CheckStep, { kind: 'verdict' }>): DigestMatch {
+    const { report } = this.record;
+    if (report?.index !== verdict.index || DIGESTS.every((name) => !report[name])) return 'untaken';
+    if (haveEqualDigests(report, verdict)) return 'equal';
+    if (haveOtherDigests(report, verdict)) return 'different';
+    return isSplit ? 'split' : 'unknown';
   }
 
   /**
@@ -102,15 +121,32 @@ export type ReportTally =
   | { readonly kind: 'dispute' }
   | Extract<CheckStep, { kind: 'verdict' }>;
 
-/** RM3. If all voters have reported and no majority agrees, the largest party wins, and of equal parties the first. */
-export function tally(reports: readonly ComparisonReport[], voterCount: number): ReportTally {
+/**
+ * RM3. Parties are formed by outcomes. If all voters have reported and no majority agrees, the largest party wins, and of equal parties
+ * the first. A digest counts only if a majority has it.
+ * @param isOverdue the missing reports are no longer awaited for the sake of a digest
+ */
+export function tally(
+  reports: readonly ComparisonReport[],
+  voterCount: number,
+  isOverdue: boolean,
+): ReportTally {
   const [party = []] = reports
     .toSorted((a, b) => Number(a.deviation !== undefined) - Number(b.deviation !== undefined))
     .map((first) => partyOf(first, reports))
     .sort((a, b) => b.length - a.length);
-  if (party.length >= majoritySize(voterCount) || reports.length === voterCount)
-    return { kind: 'verdict', report: party.reduce(commonPart) };
-  return { kind: party.length < reports.length ? 'dispute' : 'incomplete' };
+  const isComplete = reports.length === voterCount;
+  if (party.length < majoritySize(voterCount) && !isComplete)
+    return { kind: party.length < reports.length ? 'dispute' : 'incomplete' };
+  const [digest = UNKNOWN, graphDigest = UNKNOWN] = DIGESTS.map((name) =>
+    party
+      .map((report) => report[name])
+      .find((one, _, all) => all.filter((other) => other === one).length >= majoritySize(voterCount)),
+  );
+  const isSplit =
+    !digest && !graphDigest && party.some((one) => party.some((other) => haveOtherDigests(one, other)));
+  if (isSplit && !isComplete && !isOverdue) return { kind: 'incomplete' };
+  return { kind: 'verdict', report: { ...party.reduce(commonPart), digest, graphDigest }, isSplit };
 }
 
 /** Reports of which no two contradict each other. */
@@ -122,13 +158,12 @@ function partyOf(first: ComparisonReport, reports: readonly ComparisonReport[]):
   return party;
 }
 
-/** A verdict has only what all of its party know. */
+/** A verdict has only the outcomes that all of its party know. */
 function commonPart(one: ComparisonReport, other: ComparisonReport): ComparisonReport {
   const shift = other.outcomes.length - one.outcomes.length;
   return {
     ...one,
     outcomes: one.outcomes.map((outcome, at) => (outcome === other.outcomes[at + shift] ? outcome : UNKNOWN)),
-    digest: one.digest === other.digest ? one.digest : UNKNOWN,
   };
 }
 
@@ -136,13 +171,20 @@ function differenceOf(one: ComparisonReport, other: ComparisonReport): StateDiff
   const shift = other.outcomes.length - one.outcomes.length;
   const first = one.outcomes.findIndex((outcome, at) => contradict(outcome, other.outcomes[at + shift]));
   if (first >= 0) return { index: one.index - one.outcomes.length + first, what: 'result' };
-  if (contradict(one.digest, other.digest)) return { index: one.index, what: 'state' };
-  const areStatesEqual = one.isDigestWhole && one.digest !== UNKNOWN && one.digest === other.digest;
+  const areStatesEqual = one.isDigestWhole && haveEqualDigests(one, other);
   if (areStatesEqual || one.deviation?.index === other.deviation?.index) return undefined;
   return one.deviation ?? other.deviation;
 }
 
-function contradict(one: number, other: number = UNKNOWN): boolean {
+function haveEqualDigests(one: ReportedDigests, other: ReportedDigests): boolean {
+  return DIGESTS.some((name) => Boolean(one[name]) && one[name] === other[name]);
+}
+
+function haveOtherDigests(one: ReportedDigests, other: ReportedDigests): boolean {
+  return DIGESTS.some((name) => contradict(one[name], other[name]));
+}
+
+function contradict(one: number = UNKNOWN, other: number = UNKNOWN): boolean {
   return one !== other && one !== UNKNOWN && other !== UNKNOWN;
 }
 

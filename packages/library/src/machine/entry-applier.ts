@@ -1,32 +1,41 @@
 /** Applies log entries to the library's record and to the application's machine. What it decides depends only on the log. */
-import { type Clock, decodeEnvelope, type Entry, type Envelope } from '@synod/consensus';
+import { decodeEnvelope, type Entry, type Envelope } from '@synod/consensus';
 import { InvalidError } from '@synod/sdk/errors.ts';
-import { asBuffer, decodeValue } from '../values/encoding.ts';
+import { asBuffer, decodeValue, MissingClass } from '../values/encoding.ts';
 import { fingerprintOf, THROWN, UNKNOWN } from '../values/fingerprint.ts';
 import type { Application, FreshOutcome } from './application.ts';
 import type { ClusterRecord } from './cluster-record.ts';
+import type { CommandFeed } from './command-feed.ts';
 import type { CheckStep, StateDifference } from './comparison.ts';
 import { decodeBody, type LoggedCommand, randomOf } from './entries.ts';
-import { DIGEST_PAUSE_FACTOR, REPLAY_DIGEST_PAUSE_FACTOR } from './limits.ts';
-import { type CommandOutcome, packOutcome } from './remembered-ids.ts';
+import type { MachineValues } from './machine-values.ts';
+import { type CommandOutcome, packOutcome, unpackOutcome } from './remembered-ids.ts';
+import { type DigestPorts, NO_DIGESTS, type StateDigests } from './state-digests.ts';
 import type { NotedOutcome } from './state-files.ts';
 import type { CommittedCommand } from './state-machines.ts';
 
-export interface ApplierPorts {
-  readonly clock: Clock;
+export interface ApplierPorts extends Pick<DigestPorts, 'deviationAccepted'> {
   /** Whether the entries so far include this start of the member. */
   readonly hasAnnounced: () => boolean;
   /** The value may be a part of the state. For a change of members, it is the failure or undefined. */
   readonly applied: (origin: Envelope, outcome: CommandOutcome) => void;
   readonly membersChanged: () => void;
-  /** A replay had contradicted the log, and the members have agreed to go on with the replayed state. */
-  readonly deviationAccepted: (difference: StateDifference) => void;
+}
+
+export interface ApplierParts extends ApplierPorts {
+  readonly application: Application;
+  readonly record: ClusterRecord;
+  readonly values: MachineValues;
+  readonly digests: StateDigests;
+  readonly feed: CommandFeed;
 }
 
 interface Planned {
   readonly origin: Envelope;
   readonly id: string | undefined;
   readonly index: number;
+  readonly time: number;
+  readonly body: LoggedCommand;
 }
 
 export class EntryApplier {
@@ -39,33 +48,22 @@ export class EntryApplier {
   difference: StateDifference | undefined;
   private readonly application: Application;
   private readonly record: ClusterRecord;
-  private readonly ports: ApplierPorts;
+  private readonly ports: ApplierParts;
   /** The commands for the next call of the machine. The machine gets only `batch`. */
   private planned: Planned[] = [];
   private batch: CommittedCommand<unknown>[] = [];
-  /** A command or a member's start came after the last digest. */
-  private isDigestOld = true;
-  private lastDigest = { endedMs: 0, tookMs: 0 };
   /** The entries that are being applied. */
   private entries: readonly Entry[] = [];
 
-  constructor(application: Application, record: ClusterRecord, ports: ApplierPorts) {
-    this.application = application;
-    this.record = record;
-    this.ports = ports;
+  constructor(parts: ApplierParts) {
+    this.application = parts.application;
+    this.record = parts.record;
+    this.ports = parts;
   }
 
-  get isDigestDue(): boolean {
-    return this.isDigestOld && this.hasAgreedVersion && this.hasPaused(DIGEST_PAUSE_FACTOR);
-  }
-
-  private hasPaused(factor: number): boolean {
-    return this.ports.clock.nowMs() - this.lastDigest.endedMs >= factor * this.lastDigest.tookMs;
-  }
-
-  /** A later version may keep its state in another form, so only these members compare digests. */
-  private get hasAgreedVersion(): boolean {
-    return this.application.version === this.record.agreedVersion;
+  /** Where this member has contradicted the log, if the next verdict decides about it. */
+  get deviation(): StateDifference | undefined {
+    return this.record.comparison.record.deviation ?? this.ports.digests.suspicion;
   }
 
   /** Rejects if this member cannot go on. */
@@ -99,26 +97,27 @@ export class EntryApplier {
     const body = decodeBody(origin.body);
     const id = 'id' in body ? body.id : undefined;
     if (!isNew || (id !== undefined && record.ids.outcomes.has(id)))
-      return () => ports.applied(origin, record.ids.outcomeOf(id));
+      return () => ports.applied(origin, record.ids.outcomeOf(id, this.application.classes));
     if (body.kind === 'members')
       return () => {
         const value = record.changeMembers(body.command);
         this.requireVersion(record.agreedVersion);
-        this.isDigestOld = true;
+        ports.digests.outdate();
         ports.membersChanged();
         ports.applied(origin, { kind: 'done', value });
       };
-    record.isPastJson ||= body.kind !== 'json';
+    if (body.kind !== 'json') record.leaveJson();
+    else if (!record.isPastJson) record.hasJsonValues = true;
     if (body.kind === 'check' || body.kind === 'verdict') return () => this.compare(index, origin, body);
-    return this.planCommand({ origin, id, index }, body);
+    record.time = Math.max(record.time, body.time);
+    return this.planCommand({ origin, id, index, time: record.time, body });
   }
 
-  private planCommand(planned: Planned, body: LoggedCommand): (() => void) | undefined {
+  private planCommand(planned: Planned): (() => void) | undefined {
     const { record } = this;
-    const { origin, id, index } = planned;
+    const { origin, id, index, time, body } = planned;
     record.usesCodec ||= body.kind === 'codec';
-    record.time = Math.max(record.time, body.time);
-    this.isDigestOld = true;
+    this.ports.digests.outdate();
     if (id !== undefined) record.ids.add(id, body.idsMax);
     if (index <= this.machineIndex) {
       this.note(id, this.recalled.get(index) ?? [index, UNKNOWN, '']);
@@ -135,24 +134,22 @@ export class EntryApplier {
       this.batch.push({
         command,
         index,
-        time: record.time,
+        time,
         version: record.agreedVersion,
         random: randomOf(origin, index),
       });
       this.planned.push(planned);
       return undefined;
     } catch (value) {
+      if (value instanceof MissingClass) throw value;
       return () => this.settle(planned, { kind: 'thrown', value });
     }
   }
 
   /** RM2: an older member does not know which version a new command needs, and may have submitted it. So it fails here as it does there. */
-  private commandOf({ kind, bytes }: LoggedCommand): unknown {
+  private commandOf(body: LoggedCommand): unknown {
     const { machine } = this.application;
-    let command: unknown;
-    if (kind === 'value') command = decodeValue(bytes);
-    else if (kind === 'json') command = JSON.parse(asBuffer(bytes).toString());
-    else command = machine.commandCodec!.decode(new Uint8Array(bytes));
+    const command = this.decode(body);
     const needed = machine.versionNeeded?.(command) ?? 1;
     if (needed <= this.record.agreedVersion) return command;
     throw new InvalidError(
@@ -161,18 +158,49 @@ export class EntryApplier {
     );
   }
 
+  private decode({ kind, bytes }: Pick<LoggedCommand, 'kind' | 'bytes'>): unknown {
+    const { machine, classes } = this.application;
+    if (kind === 'value') return decodeValue(bytes, classes);
+    return kind === 'json'
+      ? JSON.parse(asBuffer(bytes).toString())
+      : machine.commandCodec!.decode(new Uint8Array(bytes));
+  }
+
   private applyPlanned(): Promise<void> | undefined {
     const { planned, batch } = this;
     if (batch.length === 0) return undefined;
     this.planned = [];
     this.batch = [];
-    return this.application.apply(batch, (outcome, at) => this.settle(planned[at]!, outcome));
+    return this.application.apply(batch, (outcome, at) => {
+      this.settle(planned[at]!, outcome);
+      if (this.ports.feed.hasReaders) this.feed(planned[at]!, outcome);
+    });
+  }
+
+  private feed({ index, time, body: { kind, bytes } }: Planned, outcome: FreshOutcome): void {
+    const { classes } = this.application;
+    // The entry's bytes are a view of a larger buffer.
+    const kept = { kind, bytes: new Uint8Array(bytes) };
+    const packed = packOutcome(outcome, classes);
+    const hasThrown = outcome.kind === 'thrown';
+    this.ports.feed.add(bytes.length + packed.length, (isReplay) => {
+      const entry = { isReplay, index, time, command: this.decode(kept) };
+      const { value } = unpackOutcome(packed, classes) as { value?: unknown };
+      return hasThrown
+        ? { kind: 'error', ...entry, error: value }
+        : { kind: 'command', ...entry, result: value };
+    });
   }
 
   /** Errors count as equal, because their texts change with the version of Node or of a library. */
   private settle({ origin, id, index }: Planned, outcome: FreshOutcome): void {
-    const fingerprint = outcome.kind === 'thrown' ? THROWN : fingerprintOf(outcome.value);
-    const noted: NotedOutcome = [index, fingerprint, id === undefined ? '' : packOutcome(outcome)];
+    const rules = this.ports.values.quietRules;
+    const fingerprint = outcome.kind === 'thrown' ? THROWN : fingerprintOf(outcome.value, rules);
+    const noted: NotedOutcome = [
+      index,
+      fingerprint,
+      id === undefined ? '' : packOutcome(outcome, rules.classes),
+    ];
     this.note(id, noted);
     if (this.application.onDisk !== undefined) this.uncommitted.push(noted);
     this.ports.applied(origin, outcome);
@@ -186,16 +214,20 @@ export class EntryApplier {
 
   private async compare(index: number, origin: Envelope, step: CheckStep): Promise<void> {
     const { comparison } = this.record;
+    const { digests } = this.ports;
     const { report, deviation } = comparison.record;
     if (step.kind === 'verdict') {
+      const match = comparison.matchOf(step);
       const difference = comparison.hear(step.report);
       this.difference ??= difference;
+      if (comparison.record.deviation === undefined)
+        this.difference ??= await digests.judge(step.report.index, match, comparison.isCheckLive);
       const isAccepted = step.report.deviation !== undefined && comparison.record.deviation === undefined;
       if (deviation !== undefined && isAccepted) this.ports.deviationAccepted(deviation);
     } else if (report === undefined) {
-      const digest = step.withDigest && this.mayDigest(index) ? await this.digest() : UNKNOWN;
+      const taken = step.withDigest && this.mayDigest(index) ? await digests.take(index) : NO_DIGESTS;
       comparison.check(
-        { index, digest, isDigestWhole: this.application.isDigestWhole },
+        { index, ...taken, isDigestWhole: this.application.isDigestWhole },
         this.ports.hasAnnounced(),
       );
     }
@@ -204,23 +236,13 @@ export class EntryApplier {
 
   /** The log of a day may have hundreds of digests. A member that catches up leaves out most of those that no verdict waits for. */
   private mayDigest(checkIndex: number): boolean {
-    if (!this.hasAgreedVersion || checkIndex < this.machineIndex) return false;
-    const mustProveItself =
-      this.record.comparison.record.deviation !== undefined && this.ports.hasAnnounced();
-    if (mustProveItself || this.hasPaused(REPLAY_DIGEST_PAUSE_FACTOR)) return true;
+    const { digests, hasAnnounced } = this.ports;
+    if (!digests.hasAgreedVersion || checkIndex < this.machineIndex) return false;
+    if (digests.isDueInReplay || (this.deviation !== undefined && hasAnnounced())) return true;
     return !this.entries.some(({ index, kind, payload }) => {
       const body =
         index > checkIndex && kind === 'command' ? decodeBody(decodeEnvelope(payload).body) : undefined;
       return body?.kind === 'verdict' && body.report.index === checkIndex;
     });
-  }
-
-  private async digest(): Promise<number> {
-    const { clock } = this.ports;
-    const startedMs = clock.nowMs();
-    const digest = await this.application.digest(clock);
-    this.isDigestOld = false;
-    this.lastDigest = { endedMs: clock.nowMs(), tookMs: clock.nowMs() - startedMs };
-    return digest;
   }
 }

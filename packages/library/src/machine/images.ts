@@ -10,8 +10,9 @@ import { crc32 } from 'node:zlib';
 import { type Clock, crc32c, MalformedBytes } from '@synod/consensus';
 import { toJson } from '@synod/sdk/argument-checks.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
+import { type ClassTable, NO_CLASSES } from '../values/classes.ts';
 import { asBuffer, ValueDecoder, ValueEncoder } from '../values/encoding.ts';
-import type { OnLoss } from '../values/shapes.ts';
+import { PLAIN_DATA } from '../values/shapes.ts';
 import type { SavedRecord } from './cluster-record.ts';
 import { PIECE_BYTES } from './limits.ts';
 
@@ -28,7 +29,7 @@ export interface OpenedImage {
   /** The rest, as a stream. A reader may stop early. */
   readonly stream: AsyncIterable<Uint8Array>;
   /** The rest, as a value. */
-  value(): Promise<unknown>;
+  value(classes: ClassTable): Promise<unknown>;
   /** Reads what is left. @throws MalformedBytes unless the whole image was sound */
   finish(): Promise<void>;
 }
@@ -72,15 +73,15 @@ export async function openImage(pieces: Pieces, clock: Clock): Promise<OpenedIma
   if (!start.subarray(0, -1).equals(MAGIC))
     throw new MalformedBytes('it is not the state of a replicated machine');
   refuseNewer(start.at(-1)!, VERSION);
-  const value = async (): Promise<unknown> => {
-    const decoder = new ValueDecoder();
+  const value = async (classes: ClassTable): Promise<unknown> => {
+    const decoder = new ValueDecoder(classes);
     for await (const frame of reader) if (decoder.write(frame)) return decoder.value;
     throw new MalformedBytes('it ends within a value');
   };
   const finish = async (): Promise<void> => {
     for await (const _ of reader);
   };
-  return { head: (await value()) as ImageHead, stream: reader, value, finish };
+  return { head: (await value(NO_CLASSES)) as ImageHead, stream: reader, value, finish };
 }
 
 function openJsonImage(bytes: Buffer): OpenedImage {
@@ -89,7 +90,12 @@ function openJsonImage(bytes: Buffer): OpenedImage {
     throw new MalformedBytes('it has a wrong checksum');
   const { version, state, ...head } = JSON.parse(text.toString());
   refuseNewer(version, JSON_VERSION);
-  return { head, stream: (async function* () {})(), value: async () => state, finish: async () => undefined };
+  return {
+    head: { ...head, hasJsonValues: true },
+    stream: (async function* () {})(),
+    value: async () => state,
+    finish: async () => undefined,
+  };
 }
 
 function refuseNewer(version: number, known: number): void {
@@ -105,8 +111,8 @@ export function nextTurn(clock: Clock): Promise<void> {
 }
 
 /** Encodes one piece in each turn of the event loop. */
-export async function piecesOfValue(value: unknown, clock: Clock, onLoss: OnLoss): Promise<Uint8Array[]> {
-  const encoder = new ValueEncoder(value, onLoss);
+export async function piecesOfValue(value: unknown, clock: Clock, rules = PLAIN_DATA): Promise<Uint8Array[]> {
+  const encoder = new ValueEncoder(value, rules);
   const pieces: Uint8Array[] = [];
   for (let piece = encoder.next(PIECE_BYTES); piece !== undefined; piece = encoder.next(PIECE_BYTES)) {
     pieces.push(piece.slice());

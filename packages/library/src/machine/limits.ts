@@ -40,3 +40,18 @@ export const CHECKED_ENTRIES_MAX = 250_000;
 /** The pause between two digests of the state, in multiples of the time that a digest takes. */
 export const DIGEST_PAUSE_FACTOR = 100;
 export const REPLAY_DIGEST_PAUSE_FACTOR = 10;
+/** A digest is stable if it is the same after these waits. A time stamp may count whole seconds. */
+export const STABILITY_WAITS_MS = [2, 1_100];
+/** The size of a state up to which `load` is tested for keeping its digest. */
+export const LOAD_TEST_PIECES_MAX = 16;
+/** If digests differ, the verdict waits so long for the reports of the other voters. */
+export const SPLIT_TICKS = TICKS_PER_ELECTION / 2;
+/** Up to this index, what `save` returns is searched for losses even if the machine has its own digest. */
+export const YOUNG_STATE_ENTRIES = 10_000;
+/** After a state could not be saved, the next attempt waits for this much log. */
+export const UNSAVABLE_RETRY_BYTES = 16 * MIB;
+
+/** What waits for one reader of the feed. Beyond this, it is dropped and the reader is told. */
+export const FEED_BYTES_MAX = 32 * MIB;
+/** The warnings about a machine that a member logs and lists. */
+export const WARNINGS_MAX = 100;

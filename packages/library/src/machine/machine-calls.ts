@@ -1,9 +1,7 @@
 /** The application's `submit` and `ask`: when a command may be sent, and when an answer may be given. */
-import { isDeepStrictEqual } from 'node:util';
 import { isUint8Array } from 'node:util/types';
 import type { ProposalFailure, Proposals, ReadBarrierFailure, Replica } from '@synod/consensus';
 import type { MemberFacts } from '@synod/coordination/state/values.ts';
-import { toJson } from '@synod/sdk/argument-checks.ts';
 import {
   ClosedError,
   ExhaustedError,
@@ -12,8 +10,6 @@ import {
   type SynodError,
   TimeoutError,
 } from '@synod/sdk/errors.ts';
-import { copyValue, decodeValue, encodeValue } from '../values/encoding.ts';
-import type { OnLoss } from '../values/shapes.ts';
 import { type Abilities, runBy } from './cluster-record.ts';
 import { describeDifference, describeDispute } from './comparison.ts';
 import { encodeBody, type LoggedCommand } from './entries.ts';
@@ -31,7 +27,6 @@ export interface MachineCallsParts {
   readonly rememberedIds: number;
   /** Whether this member knows enough of the others to choose a command's format and time. */
   readonly isIntroduced: () => boolean;
-  readonly onLoss: OnLoss;
 }
 
 interface Caller {
@@ -85,12 +80,12 @@ export class MachineCalls {
   /** Why this member's state may not answer now, or undefined. */
   get doubt(): string | undefined {
     const { state, talk } = this.parts;
-    const { deviation, report } = state.record.comparison.record;
+    const { report } = state.record.comparison.record;
     if (state.whyUnusable !== undefined)
       return `this member needs another member's state, because ${state.whyUnusable}`;
     if (talk.isDisputed) return describeDispute(report!.index);
     if (state.isStalled) return STALLED;
-    const difference = state.applier.difference ?? deviation;
+    const difference = state.applier.difference ?? state.applier.deviation;
     return difference && `this member contradicts the log in ${describeDifference(difference)}`;
   }
 
@@ -130,7 +125,7 @@ export class MachineCalls {
     await this.catchUp(isStale);
     const { answer, confirmed } = await state.read(async () => {
       this.refuseToRead(isStale);
-      const answer = (async () => copyValue(await state.application.machine.read(query)))();
+      const answer = (async () => state.values.answerOf(await state.application.machine.read(query)))();
       await answer.catch(() => undefined);
       return { answer, confirmed: isStale ? undefined : this.confirmation() };
     });
@@ -171,13 +166,13 @@ export class MachineCalls {
     this.isOpen = isIntroduced() && this.doubt === undefined;
     if (this.unsent.length > 0) this.unsent = this.unsent.filter((submission) => !this.hasLeft(submission));
     if (this.held.length > 0) this.held = this.held.filter((answer) => !this.tryRelease(answer));
-    const deviates = state.record.comparison.record.deviation !== undefined;
+    const deviates = state.applier.deviation !== undefined;
     if (isIntroduced() && (deviates || this.held.length > 0)) talk.askForCheck(deviates);
   }
 
   end(why: string): void {
     this.ended ??= why;
-    for (const { reject } of this.unsent.splice(0)) reject(unknownOutcome(`the member ${why}`));
+    for (const { reject } of this.unsent.splice(0)) reject(unsent(`the member ${why}`));
     for (const { release } of this.held.splice(0)) release(`the member ${why}`);
   }
 
@@ -191,9 +186,9 @@ export class MachineCalls {
         `The command is of type ${typeof command}`,
         'Give data that `apply` understands.',
       );
-    const { commandCodec } = this.parts.state.application.machine;
-    const bytes =
-      commandCodec === undefined ? encodeValue(command, this.parts.onLoss) : commandCodec.encode(command);
+    const { application, values } = this.parts.state;
+    const { commandCodec } = application.machine;
+    const bytes = commandCodec === undefined ? values.encodeCommand(command) : commandCodec.encode(command);
     if (commandCodec !== undefined && !isUint8Array(bytes))
       throw new InvalidError('`commandCodec.encode` returned no bytes', 'Return a Uint8Array or a Buffer.');
     if (bytes.length > COMMAND_BYTES_MAX)
@@ -220,9 +215,9 @@ export class MachineCalls {
     if (kind === 'codec' && state.record.withoutCodec.length > 0) return false;
     if (state.record.jsonMembers.length > 0) {
       if (id !== undefined || kind === 'codec') return false;
-      bytes = this.asJson(bytes);
+      bytes = state.values.asJson(bytes);
       kind = 'json';
-    }
+    } else if (kind === 'value') bytes = state.values.forSending(bytes);
     proposals.propose(
       encodeBody({ kind, time: talk.time, id, idsMax, bytes }),
       (failure, outcome) =>
@@ -234,14 +229,6 @@ export class MachineCalls {
       deadline - this.ticks,
     );
     return true;
-  }
-
-  private asJson(bytes: Uint8Array): Uint8Array {
-    const command = decodeValue(bytes);
-    const json = toJson('Some members run a release that knows only JSON, and the command', command);
-    if (!isDeepStrictEqual(JSON.parse(json), command))
-      this.parts.onLoss('a value that JSON changes, and some members run a release that knows only JSON');
-    return Buffer.from(json);
   }
 
   private whyUnsent({ versionNeeded, kind }: Submission): SynodError {
@@ -272,19 +259,13 @@ export class MachineCalls {
       return refusal('this release of Synod', jsonMembers, ({ version }) => version > 0);
     if (this.isOpen && kind === 'codec' && withoutCodec.length > 0)
       return refusal('a `commandCodec`', withoutCodec, ({ hasCodec }) => hasCodec);
-    // Programs expect this code whenever no majority answers.
-    return unknownOutcome(this.doubt ?? 'this member has not caught up with a majority');
+    return unsent(this.doubt ?? 'this member has not caught up with a majority');
   }
 
   private answer({ resolve, reject }: Caller, outcome: CommandOutcome): void {
-    let settle = outcome.kind === 'done' ? resolve : reject;
+    const settle = outcome.kind === 'done' ? resolve : reject;
     let value = outcome.kind === 'gone' ? resultGone() : outcome.value;
-    try {
-      if (outcome.kind === 'done') value = copyValue(value);
-    } catch (error) {
-      settle = reject;
-      value = error;
-    }
+    if (outcome.kind === 'done') value = this.parts.state.values.resultOf(value);
     if (this.held.length === 0 && this.isConfirmed(this.thrownIndex)) settle(value);
     else this.hold((obstacle) => (obstacle === undefined ? settle(value) : reject(unknownOutcome(obstacle))));
   }
@@ -366,9 +347,23 @@ function unknownOutcome(why: string): SynodError {
   return new OutcomeUnknownError(why, { remedy: RETRY_WITH_ID });
 }
 
+/** Programs expect this class and its code whenever no majority answers. */
+function unsent(why: string): SynodError {
+  return reworded(
+    `The command was not sent, because ${why}`,
+    'It has had no effect. Submit it again, here or at another member.',
+  );
+}
+
 function resultGone(): SynodError {
-  const remedy = 'Read the state to learn the result, or try the same `id` at another member.';
-  return new OutcomeUnknownError('the command took effect, but its result is gone', { remedy });
+  return reworded(
+    'The command took effect, but its result is gone',
+    'Read the state to learn the result, or try the same `id` at another member.',
+  );
+}
+
+function reworded(what: string, remedy: string): SynodError {
+  return new OutcomeUnknownError(what, { remedy, isWhole: true });
 }
 
 function unread(why: string): SynodError {

@@ -10,7 +10,7 @@ import {
 import { refined } from '@synod/coordination/control/cluster-clock.ts';
 import { decodeValue, encodeValue } from '../values/encoding.ts';
 import { type CheckStep, type ComparisonReport, tally } from './comparison.ts';
-import { STALLED_TICKS, TICKS_PER_ELECTION } from './limits.ts';
+import { SPLIT_TICKS, STALLED_TICKS, TICKS_PER_ELECTION } from './limits.ts';
 import type { UserMachine } from './user-machine.ts';
 
 type PeerWord =
@@ -46,6 +46,8 @@ export class PeerTalk {
   private disputedTicks = 0;
   /** The kinds of steps that this member has proposed, and not applied yet. */
   private readonly proposing = new Set<CheckStep['kind']>();
+  /** The check on which a majority has reported, and since when. */
+  private counted = { index: 0, atTick: 0 };
   private ticks = 0;
 
   constructor(parts: PeerTalkParts) {
@@ -90,8 +92,8 @@ export class PeerTalk {
       const successor =
         successorOf(status, (id) => this.reports.get(id)?.index === latest) ?? successorOf(status);
       if (successor !== undefined && !status.transferring) replica.transferLeadership(successor);
-    } else if (state.record.comparison.record.outcomes.length > 0 || state.applier.isDigestDue)
-      this.askForCheck(state.applier.isDigestDue);
+    } else if (state.record.comparison.record.outcomes.length > 0 || state.digests.isDue)
+      this.askForCheck(state.digests.isDue);
   }
 
   askClocks(): void {
@@ -144,9 +146,12 @@ export class PeerTalk {
     const votes = reporters
       .filter(([id]) => membership.voters.includes(id))
       .sort(([a], [b]) => Number(b === self) - Number(a === self));
+    if (this.counted.index !== report.index || votes.length < majoritySize(membership.voters.length))
+      this.counted = { index: report.index, atTick: this.ticks };
     const result = tally(
       votes.map(([, vote]) => vote),
       membership.voters.length,
+      this.ticks - this.counted.atTick >= SPLIT_TICKS,
     );
     if (result.kind === 'verdict') this.propose(result);
     if (result.kind === 'dispute')

@@ -1,6 +1,8 @@
 /** The ids of the latest commands, with their outcomes. Which ids are remembered depends only on the log. */
 
+import type { ClassTable } from '../values/classes.ts';
 import { asBuffer, decodeValue, encodeValue } from '../values/encoding.ts';
+import { resultRules } from '../values/results.ts';
 import { REMEMBERED_RESULT_BYTES_MAX } from './limits.ts';
 
 export type CommandOutcome =
@@ -42,11 +44,8 @@ export class RememberedIds {
     }
   }
 
-  outcomeOf(id: string | undefined): CommandOutcome {
-    const packed = id === undefined ? undefined : this.outcomes.get(id);
-    if (!packed) return { kind: 'gone' };
-    const [isDone, value] = decodeValue(Buffer.from(packed, 'latin1')) as [boolean, unknown];
-    return { kind: isDone ? 'done' : 'thrown', value };
+  outcomeOf(id: string | undefined, classes: ClassTable): CommandOutcome {
+    return unpackOutcome(id === undefined ? undefined : this.outcomes.get(id), classes);
   }
 
   private replace(id: string, packed: PackedOutcome): void {
@@ -55,10 +54,24 @@ export class RememberedIds {
   }
 }
 
-export function packOutcome({ kind, value }: Exclude<CommandOutcome, { kind: 'gone' }>): PackedOutcome {
+/** A value that cannot be read becomes undefined, as it does for the first caller. */
+export function packOutcome(
+  { kind, value }: Exclude<CommandOutcome, { kind: 'gone' }>,
+  classes: ClassTable,
+): PackedOutcome {
   try {
-    return asBuffer(encodeValue([kind === 'done', value])).toString('latin1');
+    return asBuffer(encodeValue([kind === 'done', value], resultRules(classes))).toString('latin1');
   } catch {
-    return '';
+    return packOutcome({ kind, value: undefined }, classes);
+  }
+}
+
+export function unpackOutcome(packed: PackedOutcome | undefined, classes: ClassTable): CommandOutcome {
+  if (!packed) return { kind: 'gone' };
+  try {
+    const [isDone, value] = decodeValue(Buffer.from(packed, 'latin1'), classes) as [boolean, unknown];
+    return { kind: isDone ? 'done' : 'thrown', value };
+  } catch {
+    return { kind: 'gone' };
   }
 }

@@ -1,4 +1,5 @@
 /** The two kinds of state machine that an application can give to `replicate()`. */
+import type { ValueClasses } from '../values/classes.ts';
 
 /** A machine whose state is in memory. All four functions are synchronous, and may use nothing but their arguments and the state. */
 export interface MachineFunctions<Command, Result, Query, Answer, Saved> extends MachineSettings<Command> {
@@ -45,6 +46,16 @@ export interface MachineSettings<Command> {
   readonly machineVersion?: number;
   /** The first `machineVersion` that knows this command. The command is not applied until all members have that version. Default: 1. */
   versionNeeded?(command: Command): number;
+  /**
+   * The classes whose instances keep their class in commands, results and the saved state, such as `{ Room, Booking }`. The names are
+   * stored. A class is used once all members have it.
+   */
+  readonly valueClasses?: ValueClasses | undefined;
+  /**
+   * `exact`: commands and the saved state come back as they went in. `json`: they come back as JSON gives them, so a `Date` is text.
+   * Default: `exact`, but a cluster from a release up to 0.9.0 keeps `json` until all its members have `exact` or `valueClasses`.
+   */
+  readonly valueFormat?: 'exact' | 'json' | undefined;
   /** Replaces the library's encoding of commands, for example by Protocol Buffers. */
   readonly commandCodec?: CommandCodec<Command>;
   /**

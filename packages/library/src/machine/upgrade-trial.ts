@@ -6,7 +6,16 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ProposalFailure, Replica } from '@synod/consensus';
 import type { MemberFacts } from '@synod/coordination/state/values.ts';
 import { InvalidError, OutcomeUnknownError, type SynodError } from '@synod/sdk/errors.ts';
-import { type Abilities, announcedBy, announcementOf, type ClusterRecord, runBy } from './cluster-record.ts';
+import {
+  type Abilities,
+  announcedBy,
+  announcementOf,
+  CLASS,
+  type ClusterRecord,
+  commonFeatures,
+  EXACT_VALUES,
+  runBy,
+} from './cluster-record.ts';
 import { TIMEOUT_ELECTIONS, TRIAL_RECORDS } from './limits.ts';
 
 /** Whether an upgrade is under way, and what it waits for. */
@@ -14,7 +23,13 @@ export interface UpgradeStatus {
   /** Whether every member can still return to the program before. False without an upgrade, and until this member has caught up. */
   readonly canGoBack: boolean;
   /** What some member brings, and the cluster does not use yet. `formats` are those of the library itself. */
-  readonly waiting: readonly ('machineVersion' | 'commandCodec' | 'formats')[];
+  readonly waiting: readonly (
+    | 'machineVersion'
+    | 'commandCodec'
+    | 'valueClasses'
+    | 'valueFormat'
+    | 'formats'
+  )[];
   /** The names of the members whose program lacks some of that. */
   readonly lacking: readonly string[];
   /** What is left of this member's `upgradeTrialMs`. Undefined unless all members run something that waits. */
@@ -67,9 +82,12 @@ export class UpgradeTrial {
   get status(): UpgradeStatus {
     const { record, trialMs } = this.parts;
     const { newest, inUse, isOn } = this;
+    const features = newest.features.filter((feature) => !inUse.features.includes(feature));
     const gains = {
       machineVersion: newest.version > record.agreedVersion,
       commandCodec: newest.hasCodec && !inUse.hasCodec,
+      valueClasses: features.some((feature) => feature.startsWith(CLASS)),
+      valueFormat: features.includes(EXACT_VALUES),
       formats: newest.version > 0 && inUse.version === 0,
     };
     const waiting = (Object.keys(gains) as (keyof typeof gains)[]).filter((name) => gains[name]);
@@ -164,9 +182,13 @@ export class UpgradeTrial {
 
   /** Version 0 stands for JSON. */
   private get inUse(): Abilities {
-    const { agreedVersion, jsonMembers, withoutCodec } = this.parts.record;
+    const { agreedVersion, jsonMembers, withoutCodec, features, hasJsonValues } = this.parts.record;
     const isJson = jsonMembers.length > 0;
-    return { version: isJson ? 0 : agreedVersion, hasCodec: !isJson && withoutCodec.length === 0 };
+    return {
+      version: isJson ? 0 : agreedVersion,
+      hasCodec: !isJson && withoutCodec.length === 0,
+      features: isJson || hasJsonValues ? features : [...features, EXACT_VALUES],
+    };
   }
 
   /** More than what is in use only while a founder has never started. */
@@ -194,8 +216,12 @@ export class UpgradeTrial {
   }
 
   private behind(abilitiesOf: (member: MemberFacts) => Abilities): MemberFacts[] {
-    const { newest } = this;
-    return this.parts.record.members.filter((member) => lacks(abilitiesOf(member), newest));
+    const { newest, inUse } = this;
+    const wanted = {
+      ...newest,
+      features: newest.features.filter((feature) => !inUse.features.includes(feature)),
+    };
+    return this.parts.record.members.filter((member) => lacks(abilitiesOf(member), wanted));
   }
 
   private whyUnfinished(): SynodError {
@@ -214,6 +240,7 @@ function commonOf(all: readonly Abilities[]): Abilities {
   return {
     version: Math.min(...all.map(({ version }) => version)),
     hasCodec: all.every(({ hasCodec }) => hasCodec),
+    features: commonFeatures(all),
   };
 }
 
@@ -221,11 +248,16 @@ function newestOf(all: readonly Abilities[]): Abilities {
   return {
     version: Math.max(...all.map(({ version }) => version)),
     hasCodec: all.some(({ hasCodec }) => hasCodec),
+    features: [...new Set(all.flatMap(({ features }) => features))].sort(),
   };
 }
 
 function lacks(one: Abilities, wanted: Abilities): boolean {
-  return one.version < wanted.version || (wanted.hasCodec && !one.hasCodec);
+  return (
+    one.version < wanted.version ||
+    (wanted.hasCodec && !one.hasCodec) ||
+    wanted.features.some((feature) => !one.features.includes(feature))
+  );
 }
 
 function namesOf(members: readonly MemberFacts[]): string[] {

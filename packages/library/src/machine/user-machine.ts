@@ -17,9 +17,10 @@ import {
 } from '@synod/consensus';
 import type { MemberFacts } from '@synod/coordination/state/values.ts';
 import { ClosedError, InvalidError } from '@synod/sdk/errors.ts';
-import type { OnLoss } from '../values/shapes.ts';
+import { refuseOpaque, type ValueRules } from '../values/shapes.ts';
 import { type AnyMachine, Application } from './application.ts';
 import { ClusterRecord } from './cluster-record.ts';
+import { CommandFeed } from './command-feed.ts';
 import { describeDifference, type StateDifference } from './comparison.ts';
 import { type ApplierPorts, EntryApplier } from './entry-applier.ts';
 import {
@@ -31,18 +32,26 @@ import {
   type Pieces,
   piecesOfValue,
 } from './images.ts';
-import { ENTRY_OVERHEAD_BYTES, SMALL_STATE_BYTES, STALLED_TICKS, UNSAVED_LOG_BYTES_MAX } from './limits.ts';
+import {
+  ENTRY_OVERHEAD_BYTES,
+  SMALL_STATE_BYTES,
+  STALLED_TICKS,
+  UNSAVABLE_RETRY_BYTES,
+  UNSAVED_LOG_BYTES_MAX,
+} from './limits.ts';
+import { MachineValues } from './machine-values.ts';
 import { type MachineImage, paced } from './paced-image.ts';
+import { type DigestPorts, StateDigests } from './state-digests.ts';
 import { StateFiles } from './state-files.ts';
 import type { Awaitable } from './state-machines.ts';
 
-export interface UserMachineParts extends ApplierPorts {
+export interface UserMachineParts extends ApplierPorts, Omit<DigestPorts, 'wait'> {
   readonly machine: AnyMachine;
   /** For the `open` of a machine on disk. */
   readonly machineDirectory: string;
   readonly disk: Disk;
   readonly founders: readonly MemberFacts[];
-  readonly onLoss: OnLoss;
+  readonly warn: (message: string) => void;
   /** A batch was applied, or the state was replaced. */
   readonly advanced: () => void;
   /** Called at the end of a batch, when the state is durably marked as unusable. */
@@ -63,6 +72,9 @@ export class UserMachine implements AsyncStateMachine {
   pauseSteps = 0;
   readonly application: Application;
   readonly record: ClusterRecord;
+  readonly values: MachineValues;
+  readonly digests: StateDigests;
+  readonly feed = new CommandFeed();
   readonly applier: EntryApplier;
   private readonly parts: UserMachineParts;
   private readonly files: StateFiles;
@@ -82,8 +94,12 @@ export class UserMachine implements AsyncStateMachine {
   private unfinishedJobs = 0;
   /** Ticks since a job last made progress. */
   private busyTicks = 0;
-  private savedBytes = 0;
+  /** The state is saved when the log has grown by so much. */
+  private dueBytes = 0;
   private unsavedLogBytes = 0;
+  /** A job waits until this time. */
+  private waiting: { readonly untilMs: number; readonly end: () => void } | undefined;
+  private hasEnded = false;
   /** A job has failed halfway, so the state belongs to no index. Nothing may read or commit it. */
   private failure: Error | undefined;
   private isClosing = false;
@@ -92,7 +108,22 @@ export class UserMachine implements AsyncStateMachine {
     this.parts = parts;
     this.application = new Application(parts.machine);
     this.record = new ClusterRecord(parts.founders);
-    this.applier = new EntryApplier(this.application, this.record, { ...parts, clock: this.pauseClock });
+    const { application, record, feed } = this;
+    this.values = new MachineValues(application, record, parts.warn);
+    const ports = {
+      ...parts,
+      clock: this.pauseClock,
+      wait: (milliseconds: number) => this.wait(milliseconds),
+    };
+    this.digests = new StateDigests(application, record, () => this.values.stateRules(), ports);
+    this.applier = new EntryApplier({
+      ...parts,
+      application,
+      record,
+      values: this.values,
+      digests: this.digests,
+      feed,
+    });
     this.files = new StateFiles(parts.disk);
   }
 
@@ -111,7 +142,19 @@ export class UserMachine implements AsyncStateMachine {
 
   /** @returns whether a stall begins */
   tick(): boolean {
+    if (this.waiting !== undefined) {
+      this.pauseSteps++;
+      this.busyTicks = 0;
+      if (this.parts.clock.nowMs() >= this.waiting.untilMs) this.waiting.end();
+    }
     return this.unfinishedJobs > 0 && ++this.busyTicks === STALLED_TICKS;
+  }
+
+  /** No ticks may follow. */
+  end(): void {
+    this.hasEnded = true;
+    this.waiting?.end();
+    this.feed.end();
   }
 
   open(): Promise<void> {
@@ -143,6 +186,7 @@ export class UserMachine implements AsyncStateMachine {
     this.appliedIndex = NO_INDEX;
     this.durableIndex = NO_INDEX;
     this.applier.machineIndex = 0;
+    this.digests.forget();
   }
 
   applyAll(entries: readonly Entry[], done: () => void): void {
@@ -182,9 +226,7 @@ export class UserMachine implements AsyncStateMachine {
 
   /** A large state is saved only when the log has grown in proportion. Until then `durableIndex` stays, and so does the log. */
   persist(done: (error: Error | undefined) => void): void {
-    const dueBytes =
-      this.savedBytes <= SMALL_STATE_BYTES ? 0 : Math.min(this.savedBytes, UNSAVED_LOG_BYTES_MAX);
-    if (this.unsavedLogBytes < dueBytes) done(undefined);
+    if (this.unsavedLogBytes < this.dueBytes) done(undefined);
     else
       this.inBackground(async () => {
         if (this.appliedIndex > NO_INDEX && this.appliedIndex >= this.applier.machineIndex)
@@ -198,7 +240,15 @@ export class UserMachine implements AsyncStateMachine {
     return this.alone(async () => {
       check();
       await this.commit().catch((error) => Promise.reject(this.fail(error)));
-      return await this.encode({ withStream: true });
+      let lost: Error | undefined;
+      const image = await this.encode(
+        this.values.stateRules((why) => {
+          lost ??= why;
+        }),
+        { withStream: true },
+      );
+      if (lost !== undefined) throw lost;
+      return image;
     });
   }
 
@@ -246,14 +296,15 @@ export class UserMachine implements AsyncStateMachine {
     }
     // With a first state, every later start calls `load`. Otherwise a member that is opened again in the same process would replay its
     // journal on a state that has these commands already.
-    if (path === undefined) return await this.beginSave().then(() => this.writing as Promise<undefined>);
+    const firstRules = { classes: application.classes, onLoss: refuseOpaque };
+    if (path === undefined)
+      return await this.beginSave(firstRules).then(() => this.writing as Promise<undefined>);
     try {
       const image = await this.openImage(files.read(path));
-      if (application.onDisk === undefined && files.whyUnusable === undefined)
-        await application.restore(image);
-      this.record.load(image.head);
+      if (application.onDisk === undefined && files.whyUnusable === undefined) await this.load(image);
+      else this.record.load(image.head);
       this.appliedIndex = this.durableIndex = logIndex(image.head.index);
-      this.savedBytes = parts.disk.size(path)!;
+      this.noteSize();
     } catch (error) {
       if (error instanceof MalformedBytes) return `${path} is damaged: ${error.message}`;
       throw error;
@@ -274,17 +325,39 @@ export class UserMachine implements AsyncStateMachine {
     );
   }
 
+  private async load(image: OpenedImage): Promise<void> {
+    const { application, record, digests } = this;
+    const { head } = image;
+    if (application.onDisk !== undefined) await application.restore(image);
+    else {
+      const saved = await image.value(application.classes);
+      await image.finish();
+      await digests.load(this.values.forLoad(saved, head.hasJsonValues));
+    }
+    record.load(head);
+    if (application.onDisk !== undefined || head.index === 0 || head.rebuiltClasses !== undefined) return;
+    // An earlier release wrote this state without private fields, and the program has lived with that.
+    const rebuilt = new Set<string>();
+    await digests.inspect({
+      classes: application.classes,
+      onLoss: ({ kind, type }) => kind !== 'changed' && rebuilt.add(type),
+    });
+    record.rebuiltClasses = [...rebuilt];
+  }
+
   private async replace(image: OpenedImage): Promise<void> {
     const { applier } = this;
-    await this.application.restore(image);
-    this.record.load(image.head);
+    await this.load(image);
     this.appliedIndex = logIndex(image.head.index);
     applier.machineIndex = image.head.index;
     applier.uncommitted = [];
     applier.recalled.clear();
     applier.difference = undefined;
+    this.digests.forget();
+    this.feed.replaced();
     this.parts.membersChanged();
-    await this.beginSave();
+    // The log before this state is gone, so the state is written whatever it loses.
+    await this.beginSave(this.values.quietRules);
     await this.writing;
     await this.files.markUsable();
     this.whyUnusable = undefined;
@@ -302,25 +375,43 @@ export class UserMachine implements AsyncStateMachine {
     if (outcomes.length > 0) await this.files.noteCommit(this.appliedIndex);
   }
 
-  /** Resolves when the state may change again. The file is durable when `writing` resolves. */
-  private async beginSave(): Promise<void> {
-    const { files } = this;
+  /**
+   * Resolves when the state may change again. The file is durable when `writing` resolves.
+   * @param rules without them, a state that would lose a part is not written, and so the log stays (RM12)
+   */
+  private async beginSave(rules?: ValueRules): Promise<void> {
     await this.writing;
     await this.commit();
-    const image = await this.encode({ withStream: false });
+    let isWhole = true;
+    const image = await this.encode(
+      rules ??
+        this.values.stateRules(() => {
+          isWhole = false;
+        }),
+      { withStream: false },
+    );
     this.unsavedLogBytes = 0;
-    this.writing = files.writeState(image).then(() => {
-      this.durableIndex = image.index;
-      this.savedBytes = this.parts.disk.size(files.statePath!)!;
-    });
+    if (!isWhole) this.dueBytes = Math.max(this.dueBytes, UNSAVABLE_RETRY_BYTES);
+    else
+      this.writing = this.files.writeState(image).then(() => {
+        this.durableIndex = image.index;
+        this.noteSize();
+      });
+  }
+
+  private noteSize(): void {
+    const bytes = this.parts.disk.size(this.files.statePath!)!;
+    this.dueBytes = bytes <= SMALL_STATE_BYTES ? 0 : Math.min(bytes, UNSAVED_LOG_BYTES_MAX);
   }
 
   /** The state file of a machine on disk has only the head. */
-  private async encode({ withStream }: { readonly withStream: boolean }): Promise<MachineImage> {
+  private async encode(
+    rules: ValueRules,
+    { withStream }: { readonly withStream: boolean },
+  ): Promise<MachineImage> {
     const { application, record, appliedIndex: index, pauseClock: clock } = this;
-    const { onLoss } = this.parts;
     const head: ImageHead = { ...record.save(), index, isOnDisk: application.onDisk !== undefined };
-    const headPieces = await piecesOfValue(head, clock, onLoss);
+    const headPieces = await piecesOfValue(head, clock);
     const image = { index, isJson: false, end: async () => undefined };
     if (head.isOnDisk) {
       const stream = withStream ? await application.snapshot() : { pieces: [] };
@@ -333,7 +424,16 @@ export class UserMachine implements AsyncStateMachine {
     } catch {
       // The older members cannot hold this state either. The upgrade is their way out.
     }
-    return { ...image, pieces: imageOf(headPieces, await piecesOfValue(saved, clock, onLoss)) };
+    return { ...image, pieces: imageOf(headPieces, await piecesOfValue(saved, clock, rules)) };
+  }
+
+  private async wait(milliseconds: number): Promise<void> {
+    const untilMs = this.parts.clock.nowMs() + milliseconds;
+    if (!this.hasEnded)
+      await new Promise<void>((end) => {
+        this.waiting = { untilMs, end };
+      });
+    this.waiting = undefined;
   }
 
   private *untilClosing(pieces: Iterable<Uint8Array>): Generator<Uint8Array> {

@@ -1,11 +1,14 @@
 /** Keeps what a machine returned, and says where two such values differ. It does not use the fingerprints by which members compare. */
+
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { isMap } from 'node:util/types';
+import { type ClassRules, ClassTable, NO_CLASSES } from '../values/classes.ts';
 import { decodeValue, encodeValue } from '../values/encoding.ts';
+import { PLAIN_DATA } from '../values/shapes.ts';
 
 /** A value is encoded, because it may be a part of the state. */
 export type KeptValue =
-  | { readonly kind: 'value'; readonly bytes: Uint8Array }
+  | { readonly kind: 'value'; readonly bytes: Uint8Array; readonly classes: ClassTable }
   | { readonly kind: 'error'; readonly text: string };
 
 export interface ValueDifference {
@@ -17,9 +20,21 @@ export interface ValueDifference {
 
 const SHOWN_LENGTH_MAX = 400;
 
+/** Instances come back as plain objects with their saved form, so that releases with different classes can be compared. */
+const AS_FIELDS: ClassRules = {
+  type: Object,
+  save: (instance) => instance,
+  create: () => ({}),
+  fill: (instance, saved) => Object.assign(instance, typeOf(saved) === '[object Object]' ? saved : { saved }),
+};
+
 /** @throws InvalidError if the library cannot encode the value */
-export function keep(value: unknown): KeptValue {
-  return { kind: 'value', bytes: encodeValue(value) };
+export function keep(value: unknown, classes = NO_CLASSES, { isResult = true } = {}): KeptValue {
+  return { kind: 'value', bytes: encodeValue(value, { ...PLAIN_DATA, classes, isResult }), classes };
+}
+
+function keptValue({ bytes, classes }: Extract<KeptValue, { kind: 'value' }>): unknown {
+  return decodeValue(bytes, new ClassTable(Array.from(classes.byName.keys(), (name) => [name, AS_FIELDS])));
 }
 
 export function keepError(error: unknown): KeptValue {
@@ -40,9 +55,7 @@ export function differenceBetween(one: KeptValue, other: KeptValue): ValueDiffer
   if (one.kind !== other.kind) return { where: '', one: shownKept(one), other: shownKept(other) };
   if (one.kind === 'error' || other.kind === 'error' || Buffer.compare(one.bytes, other.bytes) === 0)
     return undefined;
-  const pairs: [path: string, left: unknown, right: unknown][] = [
-    ['', decodeValue(one.bytes), decodeValue(other.bytes)],
-  ];
+  const pairs: [path: string, left: unknown, right: unknown][] = [['', keptValue(one), keptValue(other)]];
   const compared = new Map<unknown, Set<unknown>>();
   for (const [path, left, right] of pairs) {
     if (left === right || compared.get(left)?.has(right)) continue;
@@ -58,7 +71,7 @@ export function differenceBetween(one: KeptValue, other: KeptValue): ValueDiffer
 }
 
 function shownKept(kept: KeptValue): string {
-  return kept.kind === 'error' ? `the error "${kept.text}"` : shown(decodeValue(kept.bytes));
+  return kept.kind === 'error' ? `the error "${kept.text}"` : shown(keptValue(kept));
 }
 
 /** A Buffer equals a Uint8Array with the same bytes. */

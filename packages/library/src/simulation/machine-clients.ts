@@ -1,7 +1,9 @@
 /** The clients of a run. They submit and ask at any member, repeat ids, and check each answer against the ledger. */
+
 import { InvalidError, SynodError } from '@synod/sdk/errors.ts';
 import type { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
 import type { AnyMachine } from '../machine/application.ts';
+import type { MachineMember } from '../machine-member.ts';
 import type { NumberedCommand } from './command-ledger.ts';
 import { differenceBetween, type KeptValue, keep, keepError, messageOf } from './kept-values.ts';
 import { CAUSES } from './likely-causes.ts';
@@ -121,7 +123,9 @@ export class MachineClients {
   ): Promise<boolean> {
     const { world, ledger } = this.around;
     try {
-      this.check(host, numbered, keep(await host.call((member) => member.submit(numbered, { id }))));
+      const submit = async (member: MachineMember) =>
+        keep(await member.submit(numbered, { id }), member.state.application.classes);
+      this.check(host, numbered, await host.call(submit));
     } catch (error) {
       const message = messageOf(error);
       if (message === COMMAND_FAILED) this.check(host, numbered, keepError(error));

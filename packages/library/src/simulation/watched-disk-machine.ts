@@ -6,7 +6,7 @@ import { clearTimeout, setTimeout } from 'node:timers';
 import { isNativeError } from 'node:util/types';
 import type { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
 import type { Awaitable, CommittedCommand, DiskMachine } from '../machine/state-machines.ts';
-import { copyValue } from '../values/encoding.ts';
+import { copyResult, resultRules } from '../values/results.ts';
 import type { NumberedCommand } from './command-ledger.ts';
 import { type KeptValue, keep, keepError } from './kept-values.ts';
 import { CAUSES } from './likely-causes.ts';
@@ -181,9 +181,9 @@ export class WatchedDiskMachine
       return batch.map(({ command, index }, at) => {
         const result = results[at];
         const hasFailed = result instanceof Error || isNativeError(result);
-        this.noteResult(command, index, hasFailed ? keepError(result) : keep(result));
+        this.noteResult(command, index, hasFailed ? keepError(result) : keep(result, this.classes));
         // The result may be a part of the state, which the next part of the batch changes.
-        return hasFailed ? new Error(COMMAND_FAILED) : copyValue(result);
+        return hasFailed ? new Error(COMMAND_FAILED) : copyResult(result, resultRules(this.classes));
       });
     } catch (error) {
       const rule =
@@ -216,9 +216,10 @@ export class WatchedDiskMachine
   }
 
   private async values(): Promise<KeptValue[]> {
-    const values = [keep(await this.parts.globals.call('`stateDigest`', () => this.machine.stateDigest?.()))];
+    const digest = await this.parts.globals.call('`stateDigest`', () => this.machine.stateDigest?.());
+    const values = [keep(digest, this.classes, { isResult: false })];
     for (const query of this.parts.world.plan.queries)
-      values.push(await (async () => keep(await this.answer(query)))().catch(keepError));
+      values.push(await (async () => keep(await this.answer(query), this.classes))().catch(keepError));
     return values;
   }
 

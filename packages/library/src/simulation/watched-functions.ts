@@ -30,7 +30,7 @@ export class WatchedFunctions
   apply(numbered: NumberedCommand, { index, time, version, random }: ApplyContext): unknown {
     if (this.isGuarded) this.view('shared');
     let result: unknown;
-    const kept = outcomeOf(() => {
+    const kept = this.outcomeOf(() => {
       result = this.parts.globals.call('`apply`', () =>
         this.machine.apply(numbered.command, { index, time, version, random }),
       );
@@ -87,9 +87,17 @@ export class WatchedFunctions
     const { queries } = this.parts.world.plan;
     // `apply` cannot wait for a digest that is a promise. The members still compare it.
     return [
-      keep(isDropped(state) ? undefined : state),
-      ...queries.map((query) => outcomeOf(() => this.answer(query))),
+      keep(isDropped(state) ? undefined : state, this.classes, { isResult: false }),
+      ...queries.map((query) => this.outcomeOf(() => this.answer(query))),
     ];
+  }
+
+  private outcomeOf(call: () => unknown): KeptValue {
+    try {
+      return keep(call(), this.classes);
+    } catch (error) {
+      return keepError(error);
+    }
   }
 
   private checkInvariant(): void {
@@ -104,14 +112,6 @@ export class WatchedFunctions
     } catch (error) {
       this.invariantBroke(error);
     }
-  }
-}
-
-function outcomeOf(call: () => unknown): KeptValue {
-  try {
-    return keep(call());
-  } catch (error) {
-    return keepError(error);
   }
 }
 

@@ -1,7 +1,9 @@
 /** Stands between one start of a member and the application's machine, and tells the ledger what the machine does. */
+
 import type { SeededRandom } from '@synod/simulator/random/seeded-random.ts';
 import type { AnyMachine } from '../machine/application.ts';
 import type { CommandCodec, MachineSettings } from '../machine/state-machines.ts';
+import { type ClassTable, classTableOf } from '../values/classes.ts';
 import { asBuffer } from '../values/encoding.ts';
 import type { CommandLedger, NumberedCommand } from './command-ledger.ts';
 import { type KeptValue, messageOf } from './kept-values.ts';
@@ -68,6 +70,9 @@ export abstract class WatchedMachine<Machine extends AnyMachine> implements Mach
   readonly machine: Machine;
   readonly machineVersion: number;
   readonly commandCodec?: CommandCodec<NumberedCommand>;
+  readonly valueClasses: AnyMachine['valueClasses'];
+  readonly valueFormat: AnyMachine['valueFormat'];
+  protected readonly classes: ClassTable;
   /** How many commands the state has. */
   protected position = 0;
   protected filledBy: MachinePast['filledBy'];
@@ -80,6 +85,9 @@ export abstract class WatchedMachine<Machine extends AnyMachine> implements Mach
     this.parts = parts;
     this.writer = machine.machineVersion ?? 1;
     this.machineVersion = machine.machineVersion ?? 1;
+    this.valueClasses = machine.valueClasses;
+    this.valueFormat = machine.valueFormat;
+    this.classes = classTableOf(machine.valueClasses);
     if (machine.commandCodec !== undefined) this.commandCodec = this.numbered(machine.commandCodec);
   }
 

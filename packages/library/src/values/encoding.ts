@@ -4,10 +4,9 @@
  */
 import { ByteReader, ByteWriter, latin1Decode, MalformedBytes } from '@synod/consensus';
 import { InvalidError } from '@synod/sdk/errors.ts';
-import { type OnLoss, shapeOf, TAG } from './shapes.ts';
+import { type ClassRules, type ClassTable, NO_CLASSES, setField } from './classes.ts';
+import { ObjectNumbers, PLAIN_DATA, shapeOf, TAG, type ValueRules } from './shapes.ts';
 
-/** V8 refuses a Map with more than twice as many entries. */
-const OBJECTS_A_MAP = 2 ** 23;
 /** A loop copies a shorter string faster than a call into Node. */
 const SHORT_STRING_LENGTH = 48;
 const NOT_ASCII = /[^\0-\x7f]/;
@@ -15,26 +14,25 @@ const ERRORS = [EvalError, RangeError, ReferenceError, SyntaxError, TypeError, U
 const VIEW_NAME = /^(DataView|(Big)?(Int|Uint|Float)\d+(Clamped)?Array)$/;
 const FLOAT = Buffer.alloc(8);
 
-/** @throws InvalidError if the value holds something without visible content, such as a promise */
-export function encodeValue(value: unknown, onLoss: OnLoss = () => undefined): Uint8Array {
-  return new ValueEncoder(value, onLoss).next(Number.POSITIVE_INFINITY)!;
+/** The bytes name a class that the reader lacks. */
+export class MissingClass extends InvalidError {
+  constructor(name: string) {
+    super(
+      `The cluster has an instance of ${name}, and this machine lacks that class`,
+      'Give it in `valueClasses`, under that name.',
+    );
+  }
 }
 
-/** The value shares no memory with the bytes. @throws MalformedBytes */
-export function decodeValue(bytes: Uint8Array): unknown {
-  const decoder = new ValueDecoder();
+export function encodeValue(value: unknown, rules = PLAIN_DATA): Uint8Array {
+  return new ValueEncoder(value, rules).next(Number.POSITIVE_INFINITY)!;
+}
+
+/** The value shares no memory with the bytes. @throws MalformedBytes or MissingClass */
+export function decodeValue(bytes: Uint8Array, classes = NO_CLASSES): unknown {
+  const decoder = new ValueDecoder(classes);
   if (!decoder.write(bytes)) throw new MalformedBytes('a value that ends too early');
   return decoder.value;
-}
-
-/** A result may be a part of the state. The next command must not change what the caller got, nor the caller the state. */
-export function copyValue<Value>(value: Value): Value {
-  if (typeof value !== 'object' || value === null) return value;
-  let isExact = true;
-  const bytes = encodeValue(value, () => {
-    isExact = false;
-  });
-  return isExact ? (decodeValue(bytes) as Value) : structuredClone(value);
 }
 
 export function asBuffer({ buffer, byteOffset, byteLength }: Uint8Array): Buffer {
@@ -43,17 +41,21 @@ export function asBuffer({ buffer, byteOffset, byteLength }: Uint8Array): Buffer
 
 /** The value must not change until its last piece is taken. */
 export class ValueEncoder {
-  private readonly onLoss: OnLoss;
-  /** The containers that have items left, innermost last. */
-  private readonly open: { readonly items: readonly unknown[]; at: number }[];
-  /** The number of each object so far. */
-  private readonly numbers: Map<object, number>[] = [];
-  private objectCount = 0;
+  private readonly rules: ValueRules;
+  /** The containers that are being written, innermost last. */
+  private readonly open: {
+    readonly items: readonly unknown[];
+    at: number;
+    readonly unmade: object | undefined;
+  }[];
+  private readonly numbers = new ObjectNumbers();
+  /** The open instances that a reader makes only when it has all their content. */
+  private unmade: Set<object> | undefined;
   private readonly writer = new ByteWriter(64);
 
-  constructor(value: unknown, onLoss: OnLoss) {
-    this.onLoss = onLoss;
-    this.open = [{ items: [value], at: 0 }];
+  constructor(value: unknown, rules: ValueRules) {
+    this.rules = rules;
+    this.open = [{ items: [value], at: 0, unmade: undefined }];
   }
 
   /** A piece of about this size, or undefined at the end. A piece ends between two items, and the next call overwrites it. */
@@ -64,9 +66,12 @@ export class ValueEncoder {
     while (open.length > 0 && writer.length < bytesMax) {
       const container = open.at(-1)!;
       const at = container.at++;
-      if (container.at === container.items.length) open.pop();
       if (at in container.items) this.write(writer, container.items[at]);
       else writer.u8(TAG.hole);
+      for (let last = open.at(-1); last !== undefined && last.at >= last.items.length; last = open.at(-1)) {
+        open.pop();
+        if (last.unmade !== undefined) this.unmade!.delete(last.unmade);
+      }
     }
     return writer.finish();
   }
@@ -77,45 +82,56 @@ export class ValueEncoder {
     else if (typeof value === 'boolean') writer.u8(value ? TAG.true : TAG.false);
     else if (value === undefined) writer.u8(TAG.undefined);
     else if (value === null) writer.u8(TAG.null);
-    else if (typeof value === 'object') this.writeObject(writer, value);
-    else if (typeof value === 'bigint') {
+    else if (typeof value === 'object') {
+      const number = this.numbers.get(value);
+      if (number === undefined) this.writeObject(writer, value);
+      else this.writeReference(writer, value, number);
+    } else if (typeof value === 'bigint') {
       writer.u8(TAG.bigint);
       writer.latin1(String(value));
     } else {
-      this.onLoss(`a ${typeof value}, which comes back as null`);
+      this.rules.onLoss({
+        kind: 'changed',
+        type: typeof value,
+        what: `a ${typeof value}, which comes back as null`,
+      });
       writer.u8(TAG.null);
     }
   }
 
   private writeObject(writer: ByteWriter, value: object): void {
-    const number = this.numbers.find((numbers) => numbers.has(value))?.get(value);
-    if (number !== undefined) {
-      writer.u8(TAG.reference);
-      writer.varint(number);
+    const shape = shapeOf(value, this.rules);
+    if (shape.kind === 'primitive') {
+      this.write(writer, shape.value);
       return;
     }
-    const shape = shapeOf(value, this.onLoss);
-    if (shape.kind === 'opaque')
-      throw new InvalidError(
-        `A ${shape.type} cannot be stored`,
-        'Use only data in commands and in the state.',
-      );
-    if (shape.kind === 'replaced') {
-      this.write(writer, shape.by);
-      return;
-    }
-    if (this.objectCount % OBJECTS_A_MAP === 0) this.numbers.push(new Map());
-    this.numbers.at(-1)!.set(value, this.objectCount++);
+    this.numbers.add(value);
     writer.u8(shape.kind === 'container' ? shape.tag : TAG[shape.kind]);
     if (shape.kind === 'container') {
-      if (shape.tag === TAG.error) writeStrings(writer, (value as Error).name, (value as Error).message);
-      writer.varint(shape.items.length);
-      if (shape.items.length > 0) this.open.push({ items: shape.items, at: 0 });
+      const { tag, items, error } = shape;
+      if (error !== undefined) writeStrings(writer, error.name, error.message);
+      writer.varint(items.length);
+      const isUnmade =
+        tag === TAG.instance && !('fill' in this.rules.classes.byName.get(items[0] as string)!);
+      if (isUnmade) this.unmade = (this.unmade ?? new Set()).add(value);
+      if (items.length > 0) this.open.push({ items, at: 0, unmade: isUnmade ? value : undefined });
     } else if (shape.kind === 'binary') {
       writer.latin1(shape.type);
       writer.bytes(shape.bytes);
-    } else if (shape.kind === 'date') writeNumber(writer, (value as Date).getTime());
-    else writeStrings(writer, (value as RegExp).source, (value as RegExp).flags);
+    } else if (shape.kind === 'date') writeNumber(writer, shape.date.getTime());
+    else writeStrings(writer, shape.regExp.source, shape.regExp.flags);
+  }
+
+  private writeReference(writer: ByteWriter, value: object, number: number): void {
+    if (this.unmade?.has(value)) {
+      const type = value.constructor.name;
+      const what = `an instance of ${type} in a cycle, which needs \`create\` and \`fill\` in the place of \`load\``;
+      this.rules.onLoss({ kind: 'opaque', type, what });
+      writer.u8(TAG.null);
+    } else {
+      writer.u8(TAG.reference);
+      writer.varint(number);
+    }
   }
 }
 
@@ -144,63 +160,88 @@ function writeNumber(writer: ByteWriter, value: number): void {
 
 interface OpenContainer {
   readonly tag: number;
-  readonly value: object;
+  readonly number: number;
+  /** An instance has none at first. */
+  value: object | undefined;
   itemsLeft: number;
-  /** The key whose value comes next. */
+  /** The key whose value comes next. For an instance, its class. */
   key: unknown;
 }
 
 export class ValueDecoder {
+  private readonly classes: ClassTable;
   private readonly root: unknown[] = [];
-  /** The containers that lack items, innermost last. */
+  /** The containers that lack items, innermost last. A container joins its parent when it is complete. */
   private readonly open: OpenContainer[] = [
-    { tag: TAG.array, value: this.root, itemsLeft: 1, key: undefined },
+    { tag: TAG.array, number: -1, value: this.root, itemsLeft: 1, key: undefined },
   ];
   /** By number. */
-  private readonly objects: object[] = [];
+  private readonly objects: (object | undefined)[] = [];
+
+  constructor(classes: ClassTable) {
+    this.classes = classes;
+  }
 
   get value(): unknown {
     return this.root[0];
   }
 
-  /** Takes a piece as the encoder made it. @returns whether the value is complete @throws MalformedBytes */
+  /** Takes a piece as the encoder made it. @returns whether the value is complete @throws MalformedBytes or MissingClass */
   write(piece: Uint8Array): boolean {
     const reader = new ByteReader(piece);
     while (reader.remaining > 0) {
-      const container = this.open.at(-1);
-      if (container === undefined) throw new MalformedBytes('bytes after the end of a value');
-      if (--container.itemsLeft === 0) this.open.pop();
+      if (this.open.length === 0) throw new MalformedBytes('bytes after the end of a value');
       const tag = reader.u8();
-      if (tag === TAG.hole) (container.value as unknown[]).length++;
-      else addItem(container, this.read(reader, tag));
+      if (tag < TAG.reference) this.add(readPrimitive(reader, tag));
+      else if (tag === TAG.reference) this.add(this.objects[reader.varint()]);
+      else if (tag === TAG.hole) this.add(HOLE);
+      else {
+        const value = tag === TAG.instance ? undefined : readObject(reader, tag);
+        const number = this.objects.push(value) - 1;
+        const itemsLeft = tag >= TAG.array ? reader.varint() : 0;
+        if (itemsLeft === 0) this.add(value);
+        else this.open.push({ tag, number, value, itemsLeft, key: undefined });
+      }
     }
     return this.open.length === 0;
   }
 
-  private read(reader: ByteReader, tag: number): unknown {
-    if (tag < TAG.reference) return readPrimitive(reader, tag);
-    if (tag === TAG.reference) return this.objects[reader.varint()];
-    const value = readObject(reader, tag);
-    this.objects.push(value);
-    const itemsLeft = tag >= TAG.array ? reader.varint() : 0;
-    if (itemsLeft > 0) this.open.push({ tag, value, itemsLeft, key: undefined });
-    return value;
+  private add(first: unknown): void {
+    const { open } = this;
+    for (let item = first; open.length > 0; item = open.pop()!.value) {
+      const container = open.at(-1)!;
+      container.itemsLeft--;
+      if (container.tag === TAG.instance) this.addToInstance(container, item);
+      else addItem(container, item);
+      if (container.itemsLeft > 0) return;
+    }
+  }
+
+  private addToInstance(container: OpenContainer, item: unknown): void {
+    const isName = container.itemsLeft > 0;
+    if (isName) container.key = this.classes.byName.get(item as string);
+    const rules = container.key as ClassRules | undefined;
+    if (rules === undefined) throw new MissingClass(item as string);
+    if ('fill' in rules && isName) container.value = rules.create();
+    else if ('fill' in rules) rules.fill(container.value!, item);
+    else if (!isName) container.value = rules.load(item);
+    this.objects[container.number] = container.value;
   }
 }
 
+const HOLE = Symbol('hole');
+
 function addItem(container: OpenContainer, item: unknown): void {
   const { tag, value, key, itemsLeft } = container;
-  if (tag === TAG.array) (value as unknown[]).push(item);
+  if (item === HOLE) (value as unknown[]).length++;
+  else if (tag === TAG.array) (value as unknown[]).push(item);
   else if (tag === TAG.set) (value as Set<unknown>).add(item);
   else if (itemsLeft % 2 === 1) container.key = item;
   else if (tag === TAG.map) (value as Map<unknown, unknown>).set(key, item);
-  // An assignment to `__proto__` would set the prototype, and an error's `name` would stay hidden.
-  else if (key === '__proto__' || tag === TAG.error)
-    Object.defineProperty(value, key as string, { ...FIELD, value: item, enumerable: true });
+  else if (key === '__proto__' || tag === TAG.error) setField(value!, key as string, item);
   else (value as Record<string, unknown>)[key as string] = item;
 }
 
-const FIELD = { writable: true, configurable: true } as const;
 const CONSTANTS = [undefined, null, false, true] as const;
 
 function readPrimitive(reader: ByteReader, tag: number): unknown {
@@ -251,7 +292,8 @@ function readObject(reader: ByteReader, tag: number): object {
     case TAG.error: {
       const name = readString(reader);
       const error = new (ERRORS.find((type) => type.name === name) ?? Error)(readString(reader));
-      return Object.defineProperty(error, 'name', { ...FIELD, value: name });
+      setField(error, 'name', name, false);
+      return error;
     }
     default:
       throw new MalformedBytes(`a value with the tag ${tag}`);

@@ -1,10 +1,19 @@
 /**
- * A number by which members compare a value. It is the sum of a hash for each part, of its path and its content. So it ignores the order
- * of keys and the sharing of objects, which a correct `load` may change. It also ignores what JSON changed in the states of earlier
- * releases: a date counts as its text, and an undefined field as missing. Fingerprints are in the log, so this function never changes.
+ * The number by which members compare a result, and a state as long as one of them runs a release up to 0.11. It is the sum of a hash
+ * for each part, of its path and its content. So it ignores the order of keys and the sharing of objects, which a correct `load` may
+ * change. It also ignores what JSON changes: a date counts as its text, and an undefined field as missing. Fingerprints are in the log, so
+ * the number of a value never changes. A value with a cycle, or with far more paths than objects, has none.
  */
 import { crc32 } from 'node:zlib';
-import { shapeOf, TAG } from './shapes.ts';
+import {
+  isObject,
+  ObjectNumbers,
+  PLAIN_DATA,
+  shapeOf,
+  TAG,
+  type ValueRules,
+  type ValueShape,
+} from './shapes.ts';
 
 /** No value has these fingerprints. */
 export const UNKNOWN = 0;
@@ -13,93 +22,127 @@ export const THROWN = 1;
 /** A loop hashes a shorter string faster than a call into Node. */
 const SHORT_TEXT_LENGTH = 64;
 
+/** The work on shared objects may be so many times that on all others, and so many bytes more. */
+const REPETITION_FACTOR = 4;
+const REPETITION_BYTES = 8 * 1024;
+/** What an item counts for. */
+export const ITEM_BYTES = 8;
+
 /** UNKNOWN if a getter or a `toJSON` of the value throws. A result that cannot be read must not stop every member. */
-export function fingerprintOf(value: unknown): number {
+export function fingerprintOf(value: unknown, rules = PLAIN_DATA): number {
   if (!isObject(value)) return finished(mix(0, hashOfPrimitive(value)));
   try {
-    return new Fingerprinter(value).next(Number.POSITIVE_INFINITY)!;
+    return new Fingerprinter(value, rules).next(Number.POSITIVE_INFINITY)!;
   } catch {
     return UNKNOWN;
   }
 }
 
-interface Visit {
-  readonly value: object;
+/** A container that is being hashed. */
+export interface HashedContainer {
   readonly tag: number;
   readonly items: readonly unknown[];
-  readonly path: number;
   at: number;
+}
+
+/** Calls `add` for the next part of the container, with a label that is the same wherever an equal container has that part. */
+export function takePart<Visit extends HashedContainer>(
+  visit: Visit,
+  walk: { add(parent: Visit, label: number, part: unknown): void },
+): void {
+  const { tag, items } = visit;
+  const item = items[visit.at++];
+  if (tag === TAG.array) walk.add(visit, visit.at, item);
+  else if (tag === TAG.set) walk.add(visit, 0, item);
+  else {
+    const value = items[visit.at++];
+    if (isObject(item)) walk.add(visit, 0, [item, value]);
+    else if (value !== undefined || tag === TAG.map) walk.add(visit, hashOfPrimitive(item), value);
+  }
+}
+
+interface Visit extends HashedContainer {
+  readonly number: number;
+  readonly path: number;
 }
 
 /** For a large value, which must not change until the end. */
 export class Fingerprinter {
+  private readonly rules: ValueRules;
   private readonly visits: Visit[] = [];
-  /** The objects on the present path. After the first cycle all objects stay, because a graph has too many paths. */
-  private readonly entered = new Set<object>();
-  private hasCycle = false;
+  private readonly numbers = new ObjectNumbers();
+  /** By number: whether the object is on the present path. */
+  private readonly isEntered: boolean[] = [];
   private sum = 0;
   private bytes = 0;
+  /** Below 0, the walk gives up. */
+  private spareBytes = REPETITION_BYTES;
 
-  constructor(value: unknown) {
-    this.add(0, value);
+  constructor(value: unknown, rules: ValueRules) {
+    this.rules = rules;
+    this.addAt(0, value);
   }
 
   /** Hashes about this many bytes. @returns the fingerprint at the end */
   next(bytesMax: number): number | undefined {
-    for (this.bytes = 0; this.bytes < bytesMax; this.bytes += 8) {
+    for (this.bytes = 0; this.bytes < bytesMax; this.bytes += ITEM_BYTES) {
       const visit = this.visits.at(-1);
+      if (this.spareBytes < 0) return UNKNOWN;
       if (visit === undefined) return finished(this.sum);
-      if (visit.at < visit.items.length) this.addItem(visit);
-      else {
-        this.visits.pop();
-        if (!this.hasCycle) this.entered.delete(visit.value);
-      }
+      if (visit.at < visit.items.length) takePart(visit, this);
+      else this.isEntered[this.visits.pop()!.number] = false;
     }
     return undefined;
   }
 
-  private addItem(visit: Visit): void {
-    const { tag, items, path } = visit;
-    const item = items[visit.at++];
-    if (tag === TAG.array) this.add(mix(path, visit.at), item);
-    else if (tag === TAG.set) this.add(mix(path, 0), item);
-    else {
-      const value = items[visit.at++];
-      if (isObject(item)) this.add(mix(path, 0), [item, value]);
-      else if (value !== undefined || tag === TAG.map) this.add(mix(path, hashOfPrimitive(item)), value);
-    }
+  add(parent: Visit, label: number, part: unknown): void {
+    this.addAt(mix(parent.path, label), part);
   }
 
-  private add(path: number, value: unknown): void {
+  private addAt(path: number, value: unknown): void {
     if (typeof value === 'string') this.bytes += value.length;
-    if (!isObject(value)) this.count(path, hashOfPrimitive(value));
-    else if (this.entered.has(value)) this.hasCycle = true;
-    else this.addObject(path, value);
-  }
-
-  private addObject(path: number, value: object): void {
-    const shape = shapeOf(value, () => undefined);
-    if (shape.kind === 'container') {
-      this.count(path, Math.min(shape.tag, TAG.object));
-      this.entered.add(value);
-      this.visits.push({ value, tag: shape.tag, items: shape.items, path, at: 0 });
-    } else if (shape.kind === 'binary') {
-      this.bytes += shape.bytes.length;
-      this.count(path, mix(shape.bytes.length, crc32(shape.bytes)));
-    } else if (shape.kind === 'replaced') this.add(path, shape.by);
-    else this.add(path, shape.kind === 'date' ? (value as Date).toJSON() : String(value));
-  }
-
-  private count(path: number, hash: number): void {
+    const hash = isObject(value) ? this.enter(path, value) : hashOfPrimitive(value);
     this.sum = (this.sum + mix(path, hash)) | 0;
   }
+
+  /** @returns the hash of the object without its parts */
+  private enter(path: number, value: object): number {
+    const known = this.numbers.get(value);
+    const number = known ?? this.numbers.add(value);
+    const shape = shapeOf(value, this.rules);
+    const bytes =
+      ITEM_BYTES + (shape.kind === 'container' ? ITEM_BYTES * shape.items.length : sizeOfLeaf(shape));
+    this.spareBytes += known === undefined ? REPETITION_FACTOR * bytes : -bytes;
+    if (this.isEntered[number]) this.spareBytes = -1;
+    this.isEntered[number] = shape.kind === 'container';
+    if (shape.kind === 'container')
+      this.visits.push({ number, tag: shape.tag, items: shape.items, path, at: 0 });
+    else this.bytes += bytes;
+    return hashOfShape(shape);
+  }
 }
 
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null;
+export function sizeOfLeaf(shape: ValueShape): number {
+  return shape.kind === 'binary' ? shape.bytes.length : 0;
 }
 
-function hashOfPrimitive(value: unknown): number {
+/** Without the parts of a container. */
+export function hashOfShape(shape: ValueShape): number {
+  switch (shape.kind) {
+    case 'container':
+      return shape.tag === TAG.instance ? shape.tag : Math.min(shape.tag, TAG.object);
+    case 'binary':
+      return mix(shape.bytes.length, crc32(shape.bytes));
+    case 'date':
+      return hashOfPrimitive(shape.date.toJSON());
+    case 'regExp':
+      return hashOfPrimitive(String(shape.regExp));
+    case 'primitive':
+      return hashOfPrimitive(shape.value);
+  }
+}
+
+export function hashOfPrimitive(value: unknown): number {
   if (typeof value === 'string') return mix(TAG.utf8, hashOfText(value));
   if (typeof value === 'number')
     return mix(TAG.float, (value | 0) === value ? value : hashOfText(String(value)));
@@ -116,7 +159,7 @@ function hashOfText(text: string): number {
 }
 
 /** Ends with the finalizer of MurmurHash3. */
-function mix(first: number, second: number): number {
+export function mix(first: number, second: number): number {
   let hash = (Math.imul(first + 1, 0x9e3779b1) + second) | 0;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
@@ -124,6 +167,6 @@ function mix(first: number, second: number): number {
 }
 
 /** 30 bits, which V8 stores without an allocation. */
-function finished(sum: number): number {
+export function finished(sum: number): number {
   return Math.max(sum >>> 2, THROWN + 1);
 }

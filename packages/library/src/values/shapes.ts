@@ -1,4 +1,6 @@
-/** Takes an application's objects apart, for their encoding and for their fingerprint. */
+/** The one model of an application's values. It takes an object apart for the log, for snapshots, for results and for digests. */
+import { InvalidError } from '@synod/sdk/errors.ts';
+import { type ClassTable, hasPrivateState, NO_CLASSES } from './classes.ts';
 
 /** The first byte of an encoded value. The numbers are a stored format. */
 export const TAG = {
@@ -26,68 +28,142 @@ export const TAG = {
   object: 18,
   objectWithoutPrototype: 19,
   error: 20,
+  /** Of a registered class. Its items are the name of the class, and what `save` returned. */
+  instance: 21,
 } as const;
 
 export type ValueShape =
   /** The items of a map, an object and an error are keys and values in turn. */
-  | { readonly kind: 'container'; readonly tag: number; readonly items: readonly unknown[] }
+  | {
+      readonly kind: 'container';
+      readonly tag: number;
+      readonly items: readonly unknown[];
+      readonly error?: Error;
+    }
   | { readonly kind: 'binary'; readonly type: string; readonly bytes: Uint8Array }
-  | { readonly kind: 'date' | 'regExp' }
+  | { readonly kind: 'date'; readonly date: Date }
+  | { readonly kind: 'regExp'; readonly regExp: RegExp }
   /** What `toJSON` returned. */
-  | { readonly kind: 'replaced'; readonly by: unknown }
-  /** Its content cannot be seen. */
-  | { readonly kind: 'opaque'; readonly type: string };
+  | { readonly kind: 'primitive'; readonly value: unknown };
 
-/** Is told what will not come back as it went in. Such a part is treated as JSON treats it, which earlier releases used. */
-export type OnLoss = (what: string) => void;
+/** A part that will not come back as it went in. It is treated as JSON treats it, which earlier releases used. */
+export interface ValueLoss {
+  /** `changed`: the reader can rebuild it. `private`: it has fields that nobody can read. `opaque`: none of it can be stored. */
+  readonly kind: 'changed' | 'private' | 'opaque';
+  /** The name of its class or type. */
+  readonly type: string;
+  /** Continues "The value has". */
+  readonly what: string;
+}
+
+export interface ValueRules {
+  readonly classes: ClassTable;
+  readonly onLoss: (loss: ValueLoss) => void;
+  /** Programs get the fields of an unregistered instance in a result, whatever its `toJSON` returns. */
+  readonly isResult?: boolean;
+}
+
+/** @throws InvalidError */
+export function refuseOpaque({ kind, what }: ValueLoss): void {
+  if (kind === 'opaque')
+    throw new InvalidError(`The value has ${what}`, 'Use only data in commands and in the state.');
+}
+
+export const PLAIN_DATA: ValueRules = { classes: NO_CLASSES, onLoss: refuseOpaque };
 
 const OPAQUE: ReadonlySet<string> = new Set(['Promise', 'WeakMap', 'WeakSet', 'WeakRef']);
 
-export function shapeOf(value: object, onLoss: OnLoss): ValueShape {
-  const prototype = Object.getPrototypeOf(value);
-  const { toJSON } = value as { toJSON?: unknown };
-  if (toJSON === undefined && prototype === Object.prototype) return withFields(TAG.object, value, onLoss);
-  // Unlike `instanceof`, the tag also matches objects of another realm, as in Jest.
-  const type = Array.isArray(value) ? 'Array' : Object.prototype.toString.call(value).slice(8, -1);
-  if (type === 'Date') return { kind: 'date' };
-  if (type === 'RegExp') return { kind: 'regExp' };
-  if (type === 'ArrayBuffer') return { kind: 'binary', type, bytes: new Uint8Array(value as ArrayBuffer) };
-  if (ArrayBuffer.isView(value)) {
-    const bytes = new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
-    return { kind: 'binary', type: Buffer.isBuffer(value) ? 'Buffer' : type, bytes };
-  }
-  if (type === 'Error') return withFields(TAG.error, value, onLoss);
-  const className: string = prototype?.constructor?.name ?? 'Object';
-  const by: unknown = typeof toJSON === 'function' ? toJSON.call(value) : value;
-  if (by !== value) {
-    onLoss(`an instance of ${className}, which comes back as what its toJSON() returns`);
-    return { kind: 'replaced', by };
-  }
-  if (OPAQUE.has(type)) return { kind: 'opaque', type };
-  const collection = collectionOf(type, value);
-  if (className !== (collection === undefined ? 'Object' : type))
-    onLoss(`an instance of ${className}, which comes back without its class`);
-  return (
-    collection ?? withFields(prototype === null ? TAG.objectWithoutPrototype : TAG.object, value, onLoss)
-  );
+export function isObject(value: unknown): value is object {
+  return typeof value === 'object' && value !== null;
 }
 
-function collectionOf(type: string, value: object): ValueShape | undefined {
-  if (type === 'Array') return { kind: 'container', tag: TAG.array, items: value as unknown[] };
-  if (type === 'Set') return { kind: 'container', tag: TAG.set, items: [...(value as Set<unknown>)] };
-  if (type !== 'Map') return undefined;
+export function shapeOf(value: object, rules: ValueRules): ValueShape {
+  const prototype = Object.getPrototypeOf(value);
+  const { toJSON } = value as { toJSON?: unknown };
+  if (toJSON === undefined && prototype === Object.prototype) return withFields(TAG.object, value, rules);
+  const name = rules.classes.names.get(prototype);
+  if (name !== undefined)
+    return {
+      kind: 'container',
+      tag: TAG.instance,
+      items: [name, rules.classes.byName.get(name)!.save(value)],
+    };
+  // Unlike `instanceof`, the tag also matches objects of another realm, as in Jest.
+  const tag = Array.isArray(value) ? 'Array' : Object.prototype.toString.call(value).slice(8, -1);
+  const builtIn = builtInOf(tag, value, rules);
+  if (builtIn !== undefined) return builtIn;
+  const type: string = prototype?.constructor?.name ?? 'Object';
+  const lose = (kind: ValueLoss['kind'], what: string): void => rules.onLoss({ kind, type, what });
+  const collection = collectionOf(tag, value);
+  const keepsFields = rules.isResult && (collection !== undefined || Object.keys(value).length > 0);
+  const by: unknown = typeof toJSON === 'function' && !keepsFields ? toJSON.call(value) : value;
+  if (by !== value) {
+    lose('changed', `an instance of ${type}, which comes back as what its toJSON() returns`);
+    return isObject(by) ? shapeOf(by, rules) : { kind: 'primitive', value: by };
+  }
+  if (OPAQUE.has(tag)) lose('opaque', `a ${tag}, which cannot be stored`);
+  else if (hasPrivateState(prototype))
+    lose('private', `an instance of ${type}, whose private fields cannot be stored`);
+  else if (type !== (collection === undefined ? 'Object' : tag))
+    lose('changed', `an instance of ${type}, which comes back without its class`);
+  return collection ?? withFields(prototype === null ? TAG.objectWithoutPrototype : TAG.object, value, rules);
+}
+
+function builtInOf(tag: string, value: object, rules: ValueRules): ValueShape | undefined {
+  if (tag === 'Date') return { kind: 'date', date: value as Date };
+  if (tag === 'RegExp') return { kind: 'regExp', regExp: value as RegExp };
+  if (tag === 'Error') return { ...withFields(TAG.error, value, rules), error: value as Error };
+  if (tag === 'ArrayBuffer')
+    return { kind: 'binary', type: tag, bytes: new Uint8Array(value as ArrayBuffer) };
+  if (!ArrayBuffer.isView(value)) return undefined;
+  const bytes = new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+  return { kind: 'binary', type: Buffer.isBuffer(value) ? 'Buffer' : tag, bytes };
+}
+
+function collectionOf(tag: string, value: object): ValueShape | undefined {
+  if (tag === 'Array') return { kind: 'container', tag: TAG.array, items: value as unknown[] };
+  if (tag === 'Set') return { kind: 'container', tag: TAG.set, items: [...(value as Set<unknown>)] };
+  if (tag !== 'Map') return undefined;
   const items: unknown[] = [];
   for (const [key, item] of value as Map<unknown, unknown>) items.push(key, item);
   return { kind: 'container', tag: TAG.map, items };
 }
 
-function withFields(tag: number, value: object, onLoss: OnLoss): ValueShape {
+function withFields(
+  tag: number,
+  value: object,
+  rules: ValueRules,
+): Extract<ValueShape, { kind: 'container' }> {
   const items: unknown[] = [];
   for (const key of Object.keys(value)) {
     const field = (value as Record<string, unknown>)[key];
     if (typeof field === 'function' || typeof field === 'symbol')
-      onLoss(`a ${typeof field}, which is left out`);
+      rules.onLoss({ kind: 'changed', type: typeof field, what: `a ${typeof field}, which is left out` });
     else items.push(key, field);
   }
   return { kind: 'container', tag, items };
+}
+
+/** V8 refuses a Map with more than twice as many entries. */
+const OBJECTS_A_MAP = 2 ** 23;
+
+/** A number for each object that a walk has met, however many they are. */
+export class ObjectNumbers {
+  size = 0;
+  private readonly full: Map<object, number>[] = [];
+  private latest = new Map<object, number>();
+
+  get(value: object): number | undefined {
+    return this.latest.get(value) ?? this.full.find((numbers) => numbers.has(value))?.get(value);
+  }
+
+  /** @returns the next number, from 0 */
+  add(value: object): number {
+    if (this.latest.size === OBJECTS_A_MAP) {
+      this.full.push(this.latest);
+      this.latest = new Map();
+    }
+    this.latest.set(value, this.size);
+    return this.size++;
+  }
 }
