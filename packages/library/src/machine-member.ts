@@ -68,7 +68,7 @@ export type MachineMemberEvent =
   | { readonly kind: 'listChanged' }
   | { readonly kind: 'differs'; readonly difference: StateDifference }
   /** No member stops for it. */
-  | { readonly kind: 'digestsDiffer'; readonly message: string }
+  | { readonly kind: 'digestsDiffer'; readonly difference: StateDifference }
   /** The member takes no more calls. Its owner closes it. */
   | { readonly kind: 'failed'; readonly reason: string };
 
@@ -141,9 +141,9 @@ export class MachineMember {
       },
       advanced: () => this.advance(),
       warn: (message) => this.warnOnce(message),
-      digestsDiffer: (message) => {
+      digestsDiffer: (index, message) => {
         this.warnOnce(message);
-        parts.observe({ kind: 'digestsDiffer', message });
+        parts.observe({ kind: 'digestsDiffer', difference: { index, what: 'state' } });
       },
       deviationAccepted: (difference) =>
         this.warnOnce(

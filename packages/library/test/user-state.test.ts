@@ -1,6 +1,8 @@
 /** What an application can do to its replicated state by mistake. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
 import { replicate } from '../src/replicate.ts';
 import { counter, optionsOf } from './counter.ts';
 
@@ -22,27 +24,21 @@ test('a state that is no data, asynchronous functions and misspelt options are r
       replicate({ ...counter(), ...functions }, { ...options!, ...more }).then((member) => member.close()),
       { code: 'INVALID', message },
     );
-  await refuses({ save: () => ({ votes: new WeakMap() }) }, {}, /A WeakMap cannot be stored/);
+  await refuses({ save: () => ({ votes: new WeakMap() }) }, {}, /a WeakMap, which cannot be stored/);
   await refuses({ apply: async () => 1 }, {}, /`apply` is asynchronous/);
   await refuses({}, { protocol: 'Raft' }, /`protocol` is Raft/);
   await refuses({}, { join: true }, /no option `join`/);
   await refuses({}, { electionTimeoutMs: 0 }, /`electionTimeoutMs` is 0/);
 });
 
-test('a state that can no longer be saved stops the member, and its commands stay in the journal', async (context) => {
+test('a state that can no longer be saved is told at once, also if the machine has its own digest', async (context) => {
   const [options] = await optionsOf(context, 'raft', 1);
-  const functions = counter();
-  await using member = await replicate(functions, { ...options!, electionTimeoutMs: 3_000 });
+  const functions = { ...counter(), stateDigest: () => 1 };
+  await using member = await replicate(functions, options!);
   functions.save = () => ({ votes: new WeakSet() }) as never;
-  let answered = 0;
-  await assert.rejects(async () => {
-    for (; answered < 20_000; answered += 1_000)
-      await Promise.all(Array.from({ length: 1_000 }, () => member.submit({ add: 1 })));
-  });
-  assert.match(await member.failed, /A WeakSet cannot be stored/);
-  await member.close();
-  await using corrected = await replicate(counter(), options!);
-  assert.ok((await corrected.ask('value')) >= answered);
+  await member.submit({ add: 1 });
+  await until(() => /a WeakSet, which cannot be stored.*the log grows/.test(member.status().warnings.join()));
+  assert.equal(await member.submit({ add: 1 }), 2);
 });
 
 test('results are copies, and errors of `apply` keep their class', async (context) => {

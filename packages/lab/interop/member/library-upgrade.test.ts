@@ -9,9 +9,10 @@ import { eventually } from '@synod/network/test/until.ts';
 import { EARLIER_RELEASES, earlierRelease } from '../../harness/earlier-release.ts';
 
 /** Its state has a date, which JSON turns into a text. */
-function counter() {
+function counter(valueFormat?: 'exact') {
   let state = { sum: 0, since: new Date(0), types: {} as Record<string, true> };
   return {
+    valueFormat,
     apply({ amount, at }: { amount: number; at: unknown }) {
       state.types[typeof at] = true;
       state.sum += amount;
@@ -20,13 +21,14 @@ function counter() {
     read: () => [state.sum, ...Object.keys(state.types)],
     save: () => state,
     load: (saved: typeof state) => {
+      if (valueFormat === undefined) assert.equal(typeof saved.since, 'string');
       state = saved;
     },
   };
 }
 
 for (const protocol of ['raft', 'paxos'] as const)
-  test(`${protocol}: RM9 both releases exchange commands and states, until all members are upgraded`, async (context) => {
+  test(`${protocol}: RM9 both releases exchange commands and states, and JSON's values stay until the program asks for others`, async (context) => {
     const { directory } = earlierRelease(EARLIER_RELEASES[8]);
     const earlier: typeof present = await import(
       join(directory, 'packages/server/src/replicated/replicate.ts')
@@ -34,8 +36,8 @@ for (const protocol of ['raft', 'paxos'] as const)
     const peers = Object.fromEntries(
       (await freePorts(3)).map((port, at) => [`m${at}`, `http://127.0.0.1:${port}`]),
     );
-    const open = (at: number, { replicate }: typeof present) =>
-      replicate(counter(), {
+    const open = (at: number, { replicate }: typeof present, valueFormat?: 'exact') =>
+      replicate(counter(valueFormat), {
         name: `m${at}`,
         peers,
         protocol,
@@ -49,12 +51,12 @@ for (const protocol of ['raft', 'paxos'] as const)
     const command = { amount: 1, at: new Date(0) };
     let sum = 0;
     /** Meanwhile the others trim their logs, so the member needs their state. */
-    const restart = async (at: number, release: typeof present, types = ['string']) => {
+    const restart = async (at: number, release: typeof present) => {
       await members[at]!.close();
       for (const end = sum + 16_000; sum < end; sum += 1_000)
         await Promise.all(Array.from({ length: 1_000 }, () => members[(at + 1) % 3]!.submit(command)));
       members[at] = await open(at, release);
-      assert.deepEqual(await eventually('an answer', () => members[at]!.ask(null)), [sum, ...types]);
+      assert.deepEqual(await eventually('an answer', () => members[at]!.ask(null)), [sum, 'string']);
       assert.equal(await members[at].submit({ amount: 1, at: '' }), ++sum);
     };
     for (const member of members) assert.equal(await member.submit(command), ++sum);
@@ -67,7 +69,13 @@ for (const protocol of ['raft', 'paxos'] as const)
     await restart(2, present);
     sum++;
     for (const member of members) assert.equal(await member.submit(command, { id: 'x' }), sum);
-    await restart(0, present, ['string', 'object']);
+    await restart(0, present);
+    for (const at of members.keys()) {
+      await members[at]!.close();
+      members[at] = await open(at, present, 'exact');
+      assert.equal(await members[at].submit(command), ++sum);
+      assert.deepEqual(await members[at].ask(null), [sum, 'string', ...(at === 2 ? ['object'] : [])]);
+    }
     await members[0]!.close();
     await assert.rejects(open(0, earlier), /from a newer release/);
   });

@@ -24,7 +24,7 @@ export interface DigestPorts {
   /** Resolves at the first tick after that time, or when the member ends. */
   readonly wait: (milliseconds: number) => Promise<void>;
   /** Digests differ, and no member stops for it. */
-  readonly digestsDiffer: (message: string) => void;
+  readonly digestsDiffer: (index: number, message: string) => void;
   /** A replay had contradicted the log, and the members have agreed to go on with the replayed state. */
   readonly deviationAccepted: (difference: StateDifference) => void;
 }
@@ -125,9 +125,10 @@ export class StateDigests {
   private async suspect(index: number, isLive: boolean): Promise<StateDifference | undefined> {
     if (isLive && this.isTested) return this.suspicion;
     this.suspicion ??= { index, what: 'state' };
-    if (!this.isLoadProven) this.distrust('`load` and `save` may not give back the state that was saved');
+    if (!this.isLoadProven)
+      this.distrust(index, '`load` and `save` may not give back the state that was saved');
     else if (isLive && !(await this.isStable()))
-      this.distrust('it changes without a command, as a time stamp does');
+      this.distrust(index, 'it changes without a command, as a time stamp does');
     else this.isTested = isLive;
     return undefined;
   }
@@ -141,10 +142,11 @@ export class StateDigests {
     return true;
   }
 
-  private distrust(why: string): void {
+  private distrust(index: number, why: string): void {
     this.isUnstable = true;
     this.forget();
     this.ports.digestsDiffer(
+      index,
       `This member's digest of the state differs from the others', but ${why}. Until it is opened again, it compares only the outcomes of commands. ${REMEDY}`,
     );
   }
@@ -154,7 +156,8 @@ export class StateDigests {
     this.splits = isSplit ? this.splits + 1 : 0;
     if (this.splits === 2)
       this.ports.digestsDiffer(
-        `The members' states have different digests at index ${index}, and no digest has a majority. The members go on, because all outcomes were equal. If \`apply\` uses a clock or chance, the states do differ: take both from its \`context\`. If \`save\` adds facts about the member: ${REMEDY}`,
+        index,
+        `The members' states have different digests, and no digest has a majority. The members go on, because all outcomes were equal. If \`apply\` uses a clock or chance, the states do differ: take both from its \`context\`. If \`save\` adds facts about the member: ${REMEDY}`,
       );
   }
 

@@ -253,9 +253,7 @@ export class MachineHost {
       world.note(`${this.name} receives the state at index ${event.index}`);
     } else if (event.kind === 'failed')
       world.fail({ what: `${this.name} stopped: ${event.reason}`, causes: [] });
-    else if (event.kind === 'digestsDiffer' && this.isCompared)
-      world.fail({ what: `${this.name} warned: ${event.message}`, causes: [CAUSES.outside, LIBRARY_FAULT] });
-    else if (event.kind === 'differs' && this.isCompared)
+    else if ((event.kind === 'differs' || event.kind === 'digestsDiffer') && this.isCompared)
       world.fail({
         what: `The members' own comparison found that ${this.name} differs in ${describeDifference(event.difference)}.`,
         at: ledger.lines[ledger.positionAt(event.difference.index) - 1],
