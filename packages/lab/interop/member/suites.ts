@@ -18,6 +18,7 @@ export const SUITES: SuiteFolder = {
       install: () =>
         void unpackDebianProgram(join(CACHE, 'prometheus'), { name: 'promtool', from: 'prometheus' }),
     },
+    'library-mixed': { isSample: true },
     'library-way-back': { isSample: true },
     revocations: { isConfirmedOnEtcd: true },
     snapshot: { isSample: true },
