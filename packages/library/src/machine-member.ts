@@ -21,6 +21,7 @@ import {
   clusterId as toClusterId,
   memberId as toMemberId,
 } from '@synod/consensus';
+import { lifeOf } from '@synod/consensus/journal/identity.ts';
 import type { MemberFailure } from '@synod/coordination/members/member-commands.ts';
 import type { Reachable } from '@synod/coordination/service/quorum-care.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
@@ -29,6 +30,7 @@ import { findMissingEntry } from '@synod/runtime/start/damage.ts';
 import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
 import { StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { type Cancellable, orAborted } from '@synod/sdk/cancellation.ts';
+import { noteAppliedEnd, readAppliedEnd } from './applied-end.ts';
 import type { AnyMachine } from './machine/application.ts';
 import { announcedVersion } from './machine/cluster-record.ts';
 import { describeDifference, describeDispute, type StateDifference } from './machine/comparison.ts';
@@ -267,6 +269,9 @@ export class MachineMember {
     this.end('was closed');
     if (this.running !== undefined) await this.stopReplica();
     await this.state.close();
+    if (this.running === undefined) return;
+    const { life, calls } = this.running;
+    await noteAppliedEnd(this.parts.disk, life, Math.max(this.state.appliedIndex, calls.replayIndex));
   }
 
   private stopReplica(): Promise<void> {
@@ -323,7 +328,8 @@ export class MachineMember {
     });
   }
 
-  private get hasAnnounced(): boolean {
+  /** Whether the state has this start of the member, and so all that was committed before it. */
+  get hasAnnounced(): boolean {
     return (
       this.running !== undefined && this.state.record.origins.latestIncarnation(this.id) === this.running.life
     );
@@ -421,6 +427,7 @@ export class MachineMember {
   private replicaOptions(): ReplicaOpenOptions {
     const { state, id } = this;
     const { clock, transport, protocol, random, electionTimeoutMs, observe, replicaOptions } = this.parts;
+    let { salt } = this.parts;
     return {
       ...this.journalOptions,
       ...replicaOptions,
@@ -433,10 +440,16 @@ export class MachineMember {
       trimming: { laggardLogBytesMax: LAGGARD_LOG_BYTES_MAX, ...replicaOptions?.trimming },
       awaitsState: state.whyUnusable !== undefined,
       mayGiveState: () => state.whyUnusable === undefined,
-      check: (found) =>
-        replicaOptions?.check?.(found) ??
-        findMissingEntry(found, Math.max(state.appliedIndex, state.applier.machineIndex)),
-      makeCore: (protocolRecovered, incarnation) => {
+      check: (found) => {
+        salt = found.salt ?? salt;
+        return (
+          replicaOptions?.check?.(found) ??
+          findMissingEntry(found, Math.max(state.appliedIndex, state.applier.machineIndex))
+        );
+      },
+      makeCore: (recovered, incarnation) => {
+        const replayIndex = readAppliedEnd(this.parts.disk, lifeOf({ salt, incarnation }));
+        const protocolRecovered = { ...recovered, replayIndex };
         const common = { id, protocolRecovered, electionTimeoutTicks: TICKS_PER_ELECTION, random };
         return protocol === 'raft' ? createRaftCore(common) : createPaxosCore({ ...common, incarnation });
       },

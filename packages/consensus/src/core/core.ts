@@ -26,6 +26,8 @@ export interface RecoveredLog {
    * this it relies on. Without this field a core may wait forever for entries that the state machine already has.
    */
   readonly stateIndex?: LogIndex;
+  /** An earlier start applied this log up to here. The core hands these entries out at once, without a quorum. */
+  readonly replayIndex?: LogIndex;
 }
 
 export interface FollowerProgress {

@@ -28,7 +28,10 @@ export function recover(recovered: RecoveredLog, unknown: readonly SlotRange[]):
       ? { promised: NO_BALLOT, owner: undefined, chosenUpTo: snapshot.index }
       : decodeHardState(recovered.hardState);
   const recordedCommit = logIndex(Math.max(snapshot.index, hardState.chosenUpTo));
-  const commitIndex = appliedBefore(slots, recordedCommit, recovered.stateIndex ?? NO_INDEX, unknown);
+  const appliedIndex = logIndex(
+    Math.max(recovered.stateIndex ?? NO_INDEX, recovered.replayIndex ?? NO_INDEX),
+  );
+  const commitIndex = appliedBefore(slots, recordedCommit, appliedIndex, unknown);
   const memberships = new Memberships({ index: snapshot.index, membership: snapshot.membership });
   for (let slot = snapshot.index + 1; slot <= commitIndex; slot++) {
     const entry = slots.at(slot);

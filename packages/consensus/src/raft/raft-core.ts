@@ -13,7 +13,7 @@ import type { Patience } from '../core/timeouts.ts';
 import { isQuorum } from '../quorum/majority.ts';
 import type { Entry } from '../vocabulary/entry.ts';
 import { isJoint } from '../vocabulary/membership.ts';
-import type { LogIndex, MemberId, Ticket } from '../vocabulary/numbers.ts';
+import { type LogIndex, type MemberId, NO_INDEX, type Ticket } from '../vocabulary/numbers.ts';
 import { createRaftCodec } from './codec.ts';
 import { campaign, countOwnVote, tickCampaign } from './election.ts';
 import {
@@ -39,7 +39,7 @@ import {
   type RoleKind,
   type RoleOf,
 } from './state.ts';
-import { admit, handOutCommitted } from './transitions.ts';
+import { admit, commitUpTo, handOutCommitted } from './transitions.ts';
 
 export interface RaftOptions extends CoreOptions {
   /** Whether a replica asks for pre-votes before it stands for election. Default true. */
@@ -165,6 +165,9 @@ export class RaftCore implements ConsensusCore {
       },
       recover(options.protocolRecovered),
     );
+    const { replayIndex = NO_INDEX } = options.protocolRecovered;
+    if (replayIndex <= this.state.log.lastIndex) commitUpTo(this.state, replayIndex);
+    handOutCommitted(this.state);
     this.state.restartElectionTimer();
     if (options.initialElectionTicks !== undefined)
       this.state.electionDeadlineTicks += options.initialElectionTicks - timing.electionTimeoutTicks;

@@ -63,6 +63,9 @@ const READ_FAILURES: Readonly<Record<ReadBarrierFailure, string>> = {
 };
 
 export class MachineCalls {
+  /** The log was known to be committed up to here at the start. Stale reads wait until it is applied. */
+  readonly replayIndex: number;
+  private readonly replay = Promise.withResolvers<void>();
   private readonly parts: MachineCallsParts;
   private unsent: Submission[] = [];
   private held: HeldAnswer[] = [];
@@ -75,6 +78,7 @@ export class MachineCalls {
 
   constructor(parts: MachineCallsParts) {
     this.parts = parts;
+    this.replayIndex = parts.replica.status().commitIndex;
   }
 
   /** Why this member's state may not answer now, or undefined. */
@@ -164,6 +168,7 @@ export class MachineCalls {
     if (this.ended !== undefined) return;
     const { state, talk, isIntroduced } = this.parts;
     this.isOpen = isIntroduced() && this.doubt === undefined;
+    if (!this.isReplaying) this.replay.resolve();
     if (this.unsent.length > 0) this.unsent = this.unsent.filter((submission) => !this.hasLeft(submission));
     if (this.held.length > 0) this.held = this.held.filter((answer) => !this.tryRelease(answer));
     const deviates = state.applier.deviation !== undefined;
@@ -172,8 +177,14 @@ export class MachineCalls {
 
   end(why: string): void {
     this.ended ??= why;
+    this.replay.resolve();
     for (const { reject } of this.unsent.splice(0)) reject(unsent(`the member ${why}`));
     for (const { release } of this.held.splice(0)) release(`the member ${why}`);
+  }
+
+  private get isReplaying(): boolean {
+    const { appliedIndex, whyUnusable } = this.parts.state;
+    return appliedIndex < this.replayIndex && whyUnusable === undefined;
   }
 
   private get deadline(): number {
@@ -274,7 +285,7 @@ export class MachineCalls {
     const { replica, state } = this.parts;
     const { pauseSteps } = state;
     this.refuseIfEnded();
-    if (isStale) return replica.hurry();
+    if (isStale) return this.isReplaying ? await this.replay.promise : replica.hurry();
     const failure = await new Promise<ReadBarrierFailure | undefined>((done) => replica.read(done));
     this.refuseIfEnded();
     if (failure === 'timeout' && state.pauseSteps > pauseSteps) await this.catchUp(false);
