@@ -28,6 +28,7 @@ describe('leadership', { concurrency: true }, () => {
       await logged(/a listener of 'leader' threw.*a bad listener/);
       await members[0]!.submit({ add: 1 });
       await members[0]!.handOver();
+      await members[2]!.handOver('m2');
       await assert.rejects(
         members[0]!.handOver('m1'),
         /Only the leader can hand over\. Call `handOver` at m2/,
