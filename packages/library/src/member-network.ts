@@ -11,6 +11,7 @@ import type { ClusterFacts } from '@synod/runtime/transport/cluster-question.ts'
 import { PeerTransport } from '@synod/runtime/transport/peer-transport.ts';
 import type { MachineHome } from './machine-home.ts';
 import type { MachineMember, MachineMemberEvent } from './machine-member.ts';
+import { MemberMoves } from './member-moves.ts';
 import type { ReplicationFailure } from './replication-status.ts';
 import { type ClusterIds, clusterIdsOf } from './survivor.ts';
 
@@ -28,7 +29,10 @@ export class MemberNetwork {
   readonly transport: PeerTransport;
   readonly member: MachineMember;
   readonly peers: PeerBook;
+  readonly moves: MemberMoves;
   private readonly parts: MemberNetworkParts;
+  /** The peers that were reported to need TLS. */
+  private readonly needingTls = new Set<string>();
   private readonly refusing: RefusingPeers;
 
   constructor(parts: MemberNetworkParts) {
@@ -50,6 +54,12 @@ export class MemberNetwork {
     });
     const { directory } = this.member.state;
     this.peers = new PeerBook({ self: this.member.id, directory, acquaintances: identity.acquaintances });
+    this.moves = new MemberMoves({
+      config: home.config,
+      clusterId: this.ids.clusterId,
+      member: this.member,
+      changed: () => this.connect(),
+    });
     this.refusing = new RefusingPeers(
       () => this.peers.addresses().size + 1,
       (reason) =>
@@ -66,6 +76,8 @@ export class MemberNetwork {
     try {
       await this.member.open();
       keepIdentity(home.config.dataDirectory, identity);
+      const isFounder = identity.founders.some(({ id }) => id === identity.memberId);
+      if (!isFounder || this.member.replica!.status().lastIndex > 0) await this.moves.refuseCopy();
     } catch (error) {
       await this.close();
       throw error;
@@ -81,14 +93,27 @@ export class MemberNetwork {
   }
 
   private connect(): void {
-    const { tenant } = this.parts.home.config;
+    const { tenant, peerTls } = this.parts.home.config;
+    this.peers.moved = this.moves.found;
     const peers = this.peers.addresses();
-    for (const [id, addresses] of peers)
+    for (const [id, addresses] of peers) {
+      const usable = addresses.filter(({ isSecure }) => !isSecure || peerTls !== undefined);
+      if (usable.length === 0 && addresses.length > 0) this.reportNeedOfTls(id);
       peers.set(
         id,
-        addresses.map((address) => ({ ...address, tenant })),
+        usable.map((address) => ({ ...address, tenant })),
       );
+    }
     this.transport.setPeers(peers);
+  }
+
+  /** The member goes on, because that peer can still dial it. */
+  private reportNeedOfTls(peer: string): void {
+    if (this.needingTls.has(peer)) return;
+    this.needingTls.add(peer);
+    this.parts.home.config.log.error(
+      `This member has no certificate, so it cannot dial ${this.peers.describe(peer)}. Open it again with \`tls\`. All members need \`tls\` while any address has https://.`,
+    );
   }
 
   private makeTransport(): PeerTransport {
@@ -140,12 +165,15 @@ export class MemberNetwork {
     });
   }
 
-  /** Until it has replayed the log, a member also dials former members. Whatever listens at their addresses now does not count. */
+  /** Until it has replayed the log, a member also dials former members and former addresses. Whatever listens there now does not count. */
   private refusedBy(peer: string, refusal: ConnectionRefusal): void {
-    const { leader, membership } = this.member.replica!.status();
+    const { leader, membership, lastIndex } = this.member.replica!.status();
     const { founders, acquaintances } = this.parts.identity;
     const hasLeft = founders.some(({ id }) => id === peer) && !acquaintances.some(({ id }) => id === peer);
-    if (leader === undefined && !hasLeft && allMembers(membership).includes(toMemberId(peer)))
+    const hasMoved =
+      this.moves.found.some(({ name }) => name === this.peers.nameOf(peer)) ||
+      (refusal.kind === 'wrongMember' && lastIndex > 0);
+    if (leader === undefined && !hasLeft && !hasMoved && allMembers(membership).includes(toMemberId(peer)))
       this.refusing.refused(this.peers.nameOf(peer) || peer, refusal);
   }
 

@@ -253,7 +253,8 @@ export class ReplicaMembership {
     );
   }
 
-  private change(command: MemberCommand): Promise<MemberFailure | undefined> {
+  /** Proposes a change without any check of the quorum. */
+  change(command: MemberCommand): Promise<MemberFailure | undefined> {
     return new Promise((resolve, reject) =>
       this.parts.propose(command, (failure, refusal) =>
         failure === undefined ? resolve(refusal) : reject(this.parts.errorOf(failure)),

@@ -129,6 +129,7 @@ export class ReplicatedMember<Command, Result, Query, Answer>
     this.review();
     const tick = (): void => {
       member.tick();
+      network.moves.tick();
       this.jobs.tick();
       this.review();
     };

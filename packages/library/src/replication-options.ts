@@ -31,7 +31,7 @@ export interface ReplicationOptions {
   readonly name: string;
   /**
    * Where the others reach each member, by name, this one included. All founding members need the same ones. Once a member has
-   * data, it knows the others from there, and only its own address counts.
+   * data, it knows the others from there, and looks here only for those that it cannot find. A new address of its own moves it.
    */
   readonly peers: Readonly<Record<string, string>>;
   /**

@@ -4,7 +4,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import {
   decodeEnvelope,
@@ -24,7 +24,7 @@ import {
 } from '@synod/consensus';
 import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 import { writeWhole } from '@synod/network/files/durable-files.ts';
-import { findMissingEntry } from '@synod/runtime/start/damage.ts';
+import { findMissingEntry, OUTDATED_MARK } from '@synod/runtime/start/damage.ts';
 import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
 import { askAll } from '@synod/runtime/start/join-cluster.ts';
 import { JOIN_PACES } from '@synod/runtime/start/limits.ts';
@@ -113,6 +113,8 @@ export async function recoverSurvivor(home: MachineHome, isDryRun: boolean): Pro
   );
   if (!result.ok) throw new StartFailure(describeJournalError(result.error));
   await runAlone(home, identity);
+  // Even an old copy is the right directory for the new cluster.
+  rmSync(home.pathOf(OUTDATED_MARK), { force: true });
   writeRecord(home, { ...ids, isFinished: true });
   config.log.info('recovered the cluster from this member', facts);
   return facts;
@@ -161,8 +163,12 @@ async function refuseIfMajorityRuns(
   { memberships }: SurvivorPosition,
   others: readonly ListedMember[],
 ): Promise<void> {
+  // The others may have moved while this member was down.
+  const urlsOf = ({ name, peerUrls }: ListedMember): string[] => [
+    ...new Set([...peerUrls, ...(config.founders.find((given) => given.name === name)?.peerUrls ?? [])]),
+  ];
   const rounds = await Promise.all(
-    others.map(({ peerUrls }) => askAll(peerUrls, config.peerTls, JOIN_PACES.answerMs, config.tenant)),
+    others.map((other) => askAll(urlsOf(other), config.peerTls, JOIN_PACES.answerMs, config.tenant)),
   );
   const running = others.filter((_, at) => rounds[at]!.told.some((facts) => facts.clusterId === clusterId));
   const present = new Set([memberId, ...running.map(({ id }) => id)]);

@@ -19,6 +19,7 @@ export const SUITES: SuiteFolder = {
         void unpackDebianProgram(join(CACHE, 'prometheus'), { name: 'promtool', from: 'prometheus' }),
     },
     'library-mixed': { isSample: true },
+    'library-moves': {},
     'library-way-back': { isSample: true },
     revocations: { isConfirmedOnEtcd: true },
     snapshot: { isSample: true },

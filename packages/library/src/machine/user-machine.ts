@@ -198,6 +198,8 @@ export class UserMachine implements AsyncStateMachine {
       // A release that knows only JSON refuses the new state file with a clear message. It would crash on the new entries.
       if (this.record.isPastJson && !wasPastJson && this.files.isJson)
         await this.beginSave().then(() => this.writing);
+      // A member that starts must find the others before it learns what is committed.
+      if (this.record.hasUnsavedMove && this.isSettled) await this.beginSave().then(() => this.writing);
       const { difference } = this.applier;
       if (difference !== undefined && this.whyUnusable === undefined) {
         this.whyUnusable = `it differs from the other members in ${describeDifference(difference)}`;
@@ -391,6 +393,7 @@ export class UserMachine implements AsyncStateMachine {
       { withStream: false },
     );
     this.unsavedLogBytes = 0;
+    this.record.hasUnsavedMove = false;
     if (!isWhole) this.dueBytes = Math.max(this.dueBytes, UNSAVABLE_RETRY_BYTES);
     else
       this.writing = this.files.writeState(image).then(() => {

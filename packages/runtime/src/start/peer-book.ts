@@ -26,7 +26,8 @@ export class PeerBook {
   private readonly directory: DirectoryFacts;
   private readonly acquaintances: ReadonlyMap<string, ListedMember>;
   private readonly isLost: (id: string) => boolean;
-  private readonly moved: readonly Pick<ListedMember, 'name' | 'peerUrls'>[];
+  /** New addresses, which may not be in the list yet. */
+  moved: readonly Pick<ListedMember, 'name' | 'peerUrls'>[];
   /** Peer URLs, by id, of peers that are in neither list. */
   private readonly introduced = new Map<string, readonly string[]>();
 
@@ -43,7 +44,6 @@ export class PeerBook {
     readonly acquaintances: readonly ListedMember[];
     /** By a recovery, which may not be in the list yet. */
     readonly isLost?: (id: string) => boolean;
-    /** New addresses, which may not be in the list yet. */
     readonly moved?: PeerBook['moved'];
   }) {
     this.isLost = parts.isLost ?? (() => false);
@@ -75,7 +75,7 @@ export class PeerBook {
     for (const [id, { peerUrls }] of this.acquaintances) urls.set(id, peerUrls);
     for (const id of [...urls.keys()]) if (this.directory.standing(id) !== undefined) urls.delete(id);
     for (const { id, name, peerUrls } of [...this.directory.list(), ...this.directory.leaving()]) {
-      const moved = this.moved.find((member) => member.name === name)?.peerUrls ?? [];
+      const moved = this.moved.flatMap((member) => (member.name === name ? member.peerUrls : []));
       urls.set(id, [...new Set([...moved, ...peerUrls])]);
     }
     // An observer's list may be from before a member moved.
