@@ -115,7 +115,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assert.doesNotMatch(lines.join('\n'), /refused this member/);
   });
 
-  test(`${protocol}: a copy of a directory does not start while its member runs`, async (context) => {
+  test(`${protocol}: RM14 a copy of a directory does not start while its member runs`, async (context) => {
     const { members, options, open, work, move, reopen } = await cluster(context, protocol);
     await members[0]!.close();
     const copies = [0, 1, 2].map((n) => ({

@@ -11,7 +11,7 @@ import { clusterOf, sums, sumsOnDisk } from './machines.ts';
 const stale = { stale: true };
 
 for (const protocol of ['raft', 'paxos'] as const) {
-  test(`${protocol}: a stale read does not go back after a close`, async (context) => {
+  test(`${protocol}: RM13 a stale read does not go back after a close`, async (context) => {
     const { members, reopen } = await clusterOf(context, protocol, [sums(), sums(), sums()]);
     await Promise.all(Array.from({ length: 3_000 }, () => members[0]!.submit(1)));
     await Promise.all(members.map((member) => member.close()));
@@ -21,7 +21,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
       assert.equal(await (await reopen(0, sums())).ask(0, stale), 3_000);
   });
 
-  test(`${protocol}: a restart does not apply a command that no majority has`, async (context) => {
+  test(`${protocol}: RM13 a restart does not apply a command that no majority has`, async (context) => {
     const { members, reopen } = await clusterOf(context, protocol, [sums(), sums(), sums()]);
     await members[0]!.submit(1);
     await persistently(() => members.find(({ isLeader }) => isLeader)!.handOver('m0'));
@@ -36,7 +36,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assert.equal(await member.ask(0, stale), 2);
   });
 
-  test(`${protocol}: a machine on disk gives a stale backup after a close`, async (context) => {
+  test(`${protocol}: RM13 a machine on disk gives a stale backup after a close`, async (context) => {
     const store = { index: 0, sum: 0 };
     const machines = [sumsOnDisk(store), sumsOnDisk(), sumsOnDisk()];
     const { members, options, reopen } = await clusterOf(context, protocol, machines);

@@ -73,8 +73,7 @@ async function earlierCluster(context: TestContext, protocol: 'raft' | 'paxos', 
   const work = async () => {
     for (const [at, member] of members.entries()) {
       await eventually('a hand-over', async () => {
-        if (!member.isLeader)
-          await (members.find(({ isLeader }) => isLeader) ?? assert.fail()).handOver(`m${at}`);
+        await (members.find(({ isLeader }) => isLeader) ?? assert.fail()).handOver(`m${at}`);
         return member.isLeader;
       });
       for (const end = count + 4; count < end; await delay(100)) await member.submit(++count);
