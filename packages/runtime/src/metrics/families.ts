@@ -3,15 +3,18 @@
  * counts and measures keeps plain numbers and does not know Prometheus.
  */
 import { assert } from '@synod/consensus';
-import type { Metric, Registry } from 'prom-client';
 import type { Distribution, Labels } from './distribution.ts';
-import { emptyRegistry, newRegistry } from './registry.ts';
 
 export interface CollectedFamily {
   readonly name: string;
   readonly help: string;
   readonly type: string;
   readonly values: readonly Omit<Sample, 'le'>[];
+}
+
+/** A family whose rows are read on demand. The metrics of Prometheus's library have this shape too. */
+export interface ListedFamily extends Omit<CollectedFamily, 'values'> {
+  get(): CollectedFamily | Promise<CollectedFamily>;
 }
 
 /** A family with its rows as they stand on the page, in pieces. */
@@ -31,7 +34,8 @@ const ROWS_A_STEP = 250;
 const PIECE_CHARACTERS = 16 * 1024;
 
 export class MetricFamilies {
-  readonly registry: Registry;
+  /** By name, in the order of the page. */
+  protected readonly listed = new Map<string, ListedFamily>();
   /** By the name of a family: where its samples come from. */
   private readonly sources = new Map<string, Set<Family['read']>>();
   private readonly own = new Set<string>();
@@ -40,7 +44,6 @@ export class MetricFamilies {
 
   /** @param added only for `part` */
   constructor(added?: (family: Family) => void) {
-    this.registry = added === undefined ? newRegistry() : emptyRegistry();
     this.added = added;
   }
 
@@ -73,7 +76,7 @@ export class MetricFamilies {
         values: family.values.map((row) => ({ ...row, labels: { ...row.labels, ...labels } })),
       })),
     );
-    const alike = (await Promise.all([this.fromRegistry(name), ...others])).flat();
+    const alike = (await Promise.all([this.ownRows(name), ...others])).flat();
     return alike.slice(0, 1).map((first) => ({ ...first, values: alike.flatMap(({ values }) => values) }));
   }
 
@@ -88,18 +91,17 @@ export class MetricFamilies {
     return writeAll(await this.unwritten(labels));
   }
 
-  private async fromRegistry(name: string): Promise<CollectedFamily[]> {
-    const metric = this.registry.getSingleMetric(name);
-    return metric === undefined ? [] : [(await metric.get()) as unknown as CollectedFamily];
+  private async ownRows(name: string): Promise<CollectedFamily[]> {
+    const family = this.listed.get(name);
+    return family === undefined ? [] : [await family.get()];
   }
 
   private unwritten(labels: Labels): Promise<UnwrittenFamily[]> {
-    const listed = this.registry.getMetricsAsArray() as unknown as CollectedFamily[];
     return Promise.all(
-      listed.map(async ({ name, help, type }) => {
+      Array.from(this.listed.values(), async ({ name, help, type }) => {
         const reads =
           this.sources.get(name) ??
-          (await this.fromRegistry(name)).map(
+          (await this.ownRows(name)).map(
             ({ values }) =>
               () =>
                 values,
@@ -155,20 +157,17 @@ export class MetricFamilies {
   }
 
   private register({ read, ...family }: Family): void {
-    const metric = {
+    assert(!this.listed.has(family.name), `no two metrics are called ${family.name}`);
+    this.listed.set(family.name, {
       ...family,
-      aggregator: 'sum',
       get: () => ({
         ...family,
-        aggregator: 'sum',
         values: Array.from(read(), ({ le, labels, ...sample }) => ({
           ...sample,
           labels: le === undefined ? labels : { le, ...labels },
         })),
       }),
-    };
-    // The registry needs no more than these fields. Its type also has the methods of Prometheus's own classes.
-    this.registry.registerMetric(metric as unknown as Metric);
+    });
   }
 }
 

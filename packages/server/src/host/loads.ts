@@ -52,7 +52,7 @@ export class Loads {
   /** Call it once for a thread. Its metrics get the name as the label `thread`. */
   add(thread: string, source: LoadSource): void {
     let figures: AdmissionFigures | undefined;
-    const families = new MetricFamilies(() => {});
+    const families = new MetricFamilies();
     addFigures(families, () => figures!);
     this.threads.set(source, 0);
     const isReported = async (): Promise<boolean> => {

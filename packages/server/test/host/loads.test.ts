@@ -10,7 +10,7 @@ import { Loads } from '../../src/host/loads.ts';
 test('refusals of all threads are counted, and health warns of them for a minute', async (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] });
   const [admission, ofThread] = [new Admission(), new Admission()];
-  const [metrics, checks] = [new MetricFamilies(() => {}), new HealthChecks()];
+  const [metrics, checks] = [new MetricFamilies(), new HealthChecks()];
   const connections = { refusedCount: 0 };
   const own = { admission, metrics, checks, passwords: { pace: {} }, listeners: { connections } };
   const loads = new Loads(own as never, t.signal);

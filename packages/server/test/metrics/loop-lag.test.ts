@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import { addLoopLag } from '../../src/base/metrics/loop-lag.ts';
+import { ProcessFamilies } from '../../src/base/metrics/process-families.ts';
 
 test('a blocked loop shows as lag, until the next scrape', async () => {
-  const families = new MetricFamilies();
+  const families = new ProcessFamilies();
   addLoopLag(families);
   const greatest = async (): Promise<number> =>
     Number(/^nodejs_eventloop_lag_max_seconds (.+)$/m.exec(await families.registry.metrics())![1]);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 
 test('another process writes its rows in steps, and they join the family of the same name', async () => {
-  const [member, worker] = [new MetricFamilies(() => {}), new MetricFamilies(() => {})];
+  const [member, worker] = [new MetricFamilies(), new MetricFamilies()];
   const queues = Array.from({ length: 2_000 }, (_, at) => `q${at}`);
   member.gauges('messages', 'Messages.', () => [[{ queue: 'own' }, 1]]);
   worker.gauges('messages', 'Messages.', () => queues.map((queue) => [{ queue }, 2]));

@@ -1,14 +1,14 @@
 /** Although Prometheus's library is loaded in parts, a member reports all of its metrics about the process. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import { collectDefaultMetrics, Registry } from 'prom-client';
+import { ProcessFamilies } from '../../src/base/metrics/process-families.ts';
 import { addProcessMetrics } from '../../src/base/metrics/process-metrics.ts';
 
 test('all names and types of Prometheus’s library are present', () => {
   const whole = new Registry();
   collectDefaultMetrics({ register: whole });
-  const families = new MetricFamilies();
+  const families = new ProcessFamilies();
   addProcessMetrics(families);
   const kinds = (registry: Registry): string[] =>
     registry.getMetricsAsArray().map((metric) => {
@@ -24,7 +24,7 @@ test('all names and types of Prometheus’s library are present', () => {
 });
 
 test('processor time counts from the start of the process, not from the creation of the metrics', async () => {
-  const families = new MetricFamilies();
+  const families = new ProcessFamilies();
   addProcessMetrics(families);
   const { user } = process.cpuUsage();
   const page = await families.registry.metrics();

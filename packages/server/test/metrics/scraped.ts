@@ -11,7 +11,7 @@ export async function scraped(page: MetricsPage): Promise<string> {
 
 /** What routes need for a page with one gauge. */
 export function pageOf(read = (): number => 1): { metrics: MetricsPage; admission: Admission } {
-  const families = new MetricFamilies(() => {});
+  const families = new MetricFamilies();
   families.gauge('etcd_server_has_leader', 'Whether there is one.', read);
   return { metrics: new MetricsPage(families), admission: new Admission() };
 }

@@ -3,13 +3,14 @@
  * made when the page is scraped.
  */
 import type { CoordinationMember, KeyspaceTally } from '@synod/coordination';
-import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
+import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { Registry } from 'prom-client';
 import type { SlowRequests } from '../log/slow-requests.ts';
 import { ApplyMetrics } from './apply-metrics.ts';
 import { DiskMetrics } from './disk-metrics.ts';
 import { MetricsPage } from './metrics-page.ts';
 import { PeerMetrics, type PeerSources, type SnapshotSource } from './peer-metrics.ts';
+import { ProcessFamilies } from './process-families.ts';
 import { addProcessMetrics } from './process-metrics.ts';
 import { RequestMetrics } from './request-metrics.ts';
 
@@ -65,7 +66,7 @@ const PROCESS_CLOCKS: MetricClocks = { nowMs: () => performance.now(), unixMs: D
 
 export class MemberMetrics {
   /** Others may add their own metrics here. */
-  readonly families = new MetricFamilies();
+  readonly families = new ProcessFamilies();
   readonly requests: RequestMetrics;
   readonly applies: ApplyMetrics;
   readonly disk: DiskMetrics;

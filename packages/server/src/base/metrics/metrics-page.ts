@@ -14,6 +14,7 @@ export const SCRAPE: RequestKind = { name: 'metrics' };
 let pageCount = 0;
 
 export class MetricsPage {
+  readonly contentType = 'text/plain; version=0.0.4; charset=utf-8';
   private readonly key = `metrics ${++pageCount}`;
   private readonly families: MetricFamilies;
   private inFlight = 0;
@@ -34,10 +35,6 @@ export class MetricsPage {
     families.counters('promhttp_metric_handler_requests_total', 'Scrapes, by HTTP status.', () =>
       [...this.answered].map(([code, count]) => [{ code: `${code}` }, count] as const),
     );
-  }
-
-  get contentType(): string {
-    return this.families.registry.contentType;
   }
 
   /** Scrapes that come while a page is built share the next one. Rejects with a WorkRefusal, or if a metric cannot be read. */

@@ -5,7 +5,6 @@ import { memberId } from '@synod/consensus';
 import { DEFAULT_LEADER_RANK } from '@synod/coordination';
 import { placementsModule } from '@synod/coordination/groups/placements-module.ts';
 import type { Log, LogFacts } from '@synod/runtime/log/log.ts';
-import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import { cannotListen } from '@synod/runtime/start/cannot-listen.ts';
 import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
 import { PeerBook } from '@synod/runtime/start/peer-book.ts';
@@ -13,6 +12,7 @@ import { CLOCK } from '@synod/runtime/time/runtime.ts';
 import { Admission } from '../../../base/admission/admission.ts';
 import { DiskFloor } from '../../../base/disk/disk-floor.ts';
 import { SCRAPE } from '../../../base/metrics/metrics-page.ts';
+import { ProcessFamilies } from '../../../base/metrics/process-families.ts';
 import { addProcessMetrics } from '../../../base/metrics/process-metrics.ts';
 import { collectGarbage, memoryUse } from '../../../base/runtime/memory-use.ts';
 import { HostedGroups } from '../../../engine/groups/hosted-groups.ts';
@@ -265,7 +265,7 @@ export class RunningWorker {
     const { cluster, transport, parent } = this;
     const { config } = this.start;
     const { service, machine } = cluster;
-    const metrics = new MetricFamilies();
+    const metrics = new ProcessFamilies();
     addProcessMetrics(metrics);
     const loaded = {
       admission: new Admission(memoryOfThread(config)),
