@@ -17,10 +17,17 @@ const out = join(root, 'dist');
 /** Entry points of the package, with types. */
 export const LIBRARIES: Readonly<Record<string, string>> = {
   index: 'packages/sdk/src/index.ts',
-  consensus: 'packages/library/src/replicate.ts',
+  consensus: 'packages/library/src/index.ts',
   cores: 'packages/consensus/src/standalone/cores.ts',
   embedded: 'packages/server/src/embedded/open-member.ts',
   testing: 'packages/entries/src/testing.ts',
+};
+
+/** Entry points of the package `synod-consensus`. */
+export const CONSENSUS_LIBRARIES = {
+  index: LIBRARIES['consensus']!,
+  cores: LIBRARIES['cores']!,
+  testing: 'packages/library/src/simulation/testing.ts',
 };
 
 /** These start threads or load files of other packages at run time, so they cannot be part of an application's bundle. */
@@ -119,19 +126,31 @@ const OPTIONS: BuildOptions = {
 export async function bundleClient(outdir: string): Promise<void> {
   const entryPoints = { index: LIBRARIES['index']! };
   await build({ ...OPTIONS, outdir, entryPoints, plugins: [lazyBuiltins, workspace] });
+  await bundleErrors(outdir);
+}
+
+/** Source maps would make this package a quarter larger. */
+export async function bundleConsensus(outdir: string): Promise<void> {
+  const { cores: _, ...entryPoints } = CONSENSUS_LIBRARIES;
+  await build({ ...OPTIONS, outdir, entryPoints, splitting: true, sourcemap: false, plugins: [workspace] });
+  await bundleCores(outdir, { sourcemap: false });
+  await bundleErrors(outdir);
+}
+
+async function bundleErrors(outdir: string): Promise<void> {
   const stdin = { contents: await sharedErrors(), resolveDir: root, sourcefile: 'shared-errors.js' };
   await build({ ...OPTIONS, outdir, stdin, entryNames: 'errors' });
 }
 
 /** The cores are one file for any platform. An import of one of Node's modules fails this build. */
-export async function bundleCores(outdir: string): Promise<void> {
+export async function bundleCores(outdir: string, options: BuildOptions = {}): Promise<void> {
   const entryPoints = { cores: LIBRARIES['cores']! };
-  await build({ ...OPTIONS, outdir, entryPoints, platform: 'neutral', target: 'es2023' });
+  await build({ ...OPTIONS, ...options, outdir, entryPoints, platform: 'neutral', target: 'es2023' });
 }
 
 /**
- * A process may have several copies of the errors: in `synod`, in `synod-client` and in a bundle. All copies with the same source
- * export the classes of the one that was loaded first.
+ * A process may have several copies of the errors: in `synod`, `synod-client`, `synod-consensus` and a bundle. All copies with the
+ * same source export the classes of the one that was loaded first.
  */
 async function sharedErrors(): Promise<string> {
   const path = join(root, ERRORS);

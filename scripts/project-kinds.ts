@@ -1,7 +1,7 @@
-/** Tests of the packages in other kinds of project: CommonJS, older TypeScript, a bundle, and an application that only connects. */
+/** Tests of the packages in other kinds of project: CommonJS, older TypeScript, a bundle, and applications with one small package. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { globSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { buildSync, type Format } from 'esbuild';
@@ -24,16 +24,47 @@ void openMember({ dataDirectory: 'member-' + process.pid }).then(async (member) 
 });
 `;
 
-const CONSENSUS = `import { replicate } from 'synod/consensus';
+const consensus = (name: string): string => `import { InvalidError, replicate } from '${name}';
 let sum = 0;
 void replicate(
   { apply: (add: number) => (sum += add), read: () => sum, save: () => sum, load: (saved: number) => void (sum = saved) },
   { dataDirectory: 'sums-' + process.pid, name: 'a', peers: { a: 'http://127.0.0.1:0' } },
 ).then(async (sums) => {
-  console.log((await sums.submit(2)).toFixed());
+  const refusal = await sums.addMember('no address').catch((error: unknown) => error);
+  console.log((await sums.submit(2)).toFixed(), refusal instanceof InvalidError);
   if (!(await sums.metrics()).includes('synod_consensus_is_leader')) throw new Error('no metrics');
   await sums.close();
 });
+`;
+
+/** The other entry points of `synod-consensus`. */
+const SIMULATION = `import { InvalidError } from 'synod-consensus';
+import { createRaft, type LogEffect } from 'synod-consensus/cores';
+import { MachineSimulationError, simulateMachine } from 'synod-consensus/testing';
+createRaft({ id: 1, founders: [1], stored: [], random: Math.random }).drain() satisfies LogEffect[];
+const outcome = (noise: () => number, members = 3) =>
+  simulateMachine({
+    machine() {
+      let sum = 0;
+      return { apply: (add: number) => (sum += add + noise()), read: () => sum, save: () => sum, load: (saved: number) => void (sum = saved) };
+    },
+    command: (random) => random.below(9),
+    seed: 1,
+    protocol: 'raft',
+    members,
+  }).then((reports) => reports.length, (error: unknown) => error);
+void Promise.all([outcome(() => 0), outcome(() => Math.random()), outcome(() => 0, 1)]).then(([sound, faulty, refused]) =>
+  console.log(sound, faulty instanceof MachineSimulationError, refused instanceof InvalidError),
+);
+`;
+
+/** All three packages in one program have the same error classes, and types that fit each other. */
+const TOGETHER = `import * as whole from 'synod';
+import * as inWhole from 'synod/consensus';
+import * as client from 'synod-client';
+import * as library from 'synod-consensus';
+export const replicate: typeof inWhole.replicate = library.replicate;
+console.log(new Set([whole, inWhole, client, library].map((entry) => entry.OutcomeUnknownError)).size);
 `;
 
 /** The application's code has the small client, and its test has the whole package. Errors pass in both directions. */
@@ -59,7 +90,10 @@ const PROGRAMS = {
   client: [client('synod'), 'hello true\n'],
   small: [client('synod-client'), 'hello true\n'],
   embedded: [EMBEDDED, 'yes\n'],
-  consensus: [CONSENSUS, '2\n'],
+  consensus: [consensus('synod/consensus'), '2 true\n'],
+  library: [consensus('synod-consensus'), '2 true\n'],
+  simulation: [SIMULATION, '1 true true\n'],
+  together: [TOGETHER, '1\n'],
   testing: [TESTING, 'true true 1\n'],
 } as const;
 
@@ -75,10 +109,11 @@ interface Project {
 /** @param parent an application that has `synod`, which the project below it finds there */
 export async function tryProjectKinds(context: TestContext, parent: string, endpoint: string): Promise<void> {
   const small = tarball(context, ['run', 'pack:client', '--']);
+  const library = tarball(context, ['run', 'pack:consensus', '--']);
   const directory = join(parent, 'project');
   mkdirSync(directory);
   writeFileSync(join(directory, 'package.json'), '{ "type": "commonjs" }');
-  install(directory, small, 'typescript@5.9.3');
+  install(directory, small, library, 'typescript@5.9.3');
   for (const name of NAMES) writeFileSync(join(directory, `${name}.ts`), PROGRAMS[name][0]);
   const project = { directory, endpoint };
 
@@ -95,10 +130,31 @@ export async function tryProjectKinds(context: TestContext, parent: string, endp
     assertRuns({ ...project, directory: alone }, 'small', 'out/small.js');
   });
 
+  await context.test('an application that installs only the consensus library', (inner) =>
+    tryLibraryAlone({ ...project, directory: application(inner, library) }),
+  );
+
   await context.test('no built file loads a package of the workspace', () => {
     for (const path of globSync('node_modules/synod/dist/*.js', { cwd: parent }))
       assert.ok(!readFileSync(join(parent, path), 'utf8').includes('"@synod/'), path);
   });
+}
+
+function tryLibraryAlone(project: Project): void {
+  const modules = join(project.directory, 'node_modules');
+  assert.deepEqual(globSync('*', { cwd: modules }), ['synod-consensus']);
+  const files = globSync('**', { cwd: modules }).filter((path) => statSync(join(modules, path)).isFile());
+  assert.deepEqual(
+    files.filter((path) => !/(\.(js|map|d\.c?ts|json)|LICENSE)$/.test(path)),
+    [],
+  );
+  // Each file takes whole blocks of the disk.
+  const blocks = files.reduce((sum, path) => sum + Math.ceil(statSync(join(modules, path)).size / 4096), 0);
+  assert.ok(blocks * 4096 < 3_000_000, `synod-consensus takes ${blocks * 4096} bytes`);
+  const names = ['library', 'simulation'] as const;
+  for (const name of names) writeFileSync(join(project.directory, `${name}.ts`), PROGRAMS[name][0]);
+  compile(project.directory, bin('tsc'), { module: 'nodenext' });
+  for (const name of names) assertRuns(project, name, `out/${name}.js`);
 }
 
 function assertRuns({ directory, endpoint }: Project, name: Program, file: string): void {
@@ -138,7 +194,7 @@ function tryBundles(context: TestContext, project: Project, format: Format): voi
     return outfile;
   };
   const elsewhere = emptyDirectory(context);
-  for (const name of ['client', 'small', 'consensus'] as const)
+  for (const name of ['client', 'small', 'consensus', 'library', 'simulation', 'together'] as const)
     assertRuns(project, name, bundle(name, elsewhere));
   for (const name of ['embedded', 'testing'] as const) {
     const { status, stderr } = spawnSync(process.execPath, [bundle(name, elsewhere)], {

@@ -412,7 +412,6 @@ const ROOTS = new Set([
   'packages/server/src/member-worker.ts',
   'packages/server/src/services/backup/taking/backup-worker.ts',
   'packages/server/src/embedded/open-member.ts',
-  'packages/library/src/replicate.ts',
   'packages/entries/src/testing.ts',
   'packages/server/src/main.ts',
   'packages/server/src/cli/sim/worker.ts',
