@@ -101,7 +101,8 @@ function lockDatabase(path: string): Attempt {
     database?.close();
     const { errcode, message } = error as Error & { readonly errcode?: number };
     const code = (errcode ?? 0) & 0xff;
-    if (code === SQLITE_BUSY) return { kind: 'taken' };
+    // Deno's errors have only the text.
+    if (code === SQLITE_BUSY || message === 'database is locked') return { kind: 'taken' };
     if (code === SQLITE_IO_ERROR || code === SQLITE_PROTOCOL) return { kind: 'none', detail: message };
     throw error;
   }

@@ -161,7 +161,8 @@ export class NodeDisk implements Disk {
         this.forget(to);
       }
       fs.rename(this.absolute(from), this.absolute(to), (error) => {
-        if (error === null) this.syncDirectories(to, finish);
+        // Deno reports the success of `rename` and `unlink` with undefined, not null.
+        if (!error) this.syncDirectories(to, finish);
         else finish(error);
       });
     });
@@ -177,7 +178,7 @@ export class NodeDisk implements Disk {
     this.enqueue(path, done, (finish) => {
       this.forget(path);
       fs.unlink(this.absolute(path), (error) => {
-        if (error === null) this.syncDirectories(path, finish);
+        if (!error) this.syncDirectories(path, finish);
         else finish(error.code === 'ENOENT' ? null : error);
       });
     });

@@ -1,7 +1,8 @@
 /** The Node disk fulfils the Disk contract, and only one process can lock a data directory. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -10,6 +11,7 @@ import { diskContractSuite } from '@synod/consensus/test/journal/disk-contract-s
 import { toDiskError } from '../../src/storage/disk-error.ts';
 import { NodeDisk } from '../../src/storage/node-disk.ts';
 import { lockDataDirectory, PROCESS_ID_FILE } from '../../src/storage/node-disk-lock.ts';
+import { scratchDirectory } from '../scratch-directory.ts';
 
 function withDirectory(body: (directory: string) => void): void {
   const directory = mkdtempSync(join(tmpdir(), 'synod-disk-'));
@@ -157,4 +159,28 @@ test('a file that is awaited gets its size without further zeros', async (t) => 
   assert.ifError(await new Promise((done) => disk.create('a', sizeBytes, done, false, () => ++pieces === 3)));
   assert.equal(pieces, 3);
   assert.deepEqual(disk.read('a', 0, sizeBytes + 1), new Uint8Array(sizeBytes));
+});
+
+test('a rename and a removal that succeed without null, as in Deno, are synced', async (context) => {
+  const directory = scratchDirectory(context);
+  writeFileSync(join(directory, 'old'), '');
+  const syncs = context.mock.method(fs, 'fsync');
+  context.mock.method(fs, 'rename', (from: string, to: string, done: () => void) => {
+    fs.renameSync(from, to);
+    done();
+  });
+  context.mock.method(fs, 'unlink', (path: string, done: () => void) => {
+    fs.unlinkSync(path);
+    done();
+  });
+  syncBuiltinESMExports();
+  try {
+    const disk = new NodeDisk(directory);
+    assert.equal(await new Promise((done) => disk.rename('old', 'new', done)), undefined);
+    assert.equal(await new Promise((done) => disk.remove('new', done)), undefined);
+    assert.equal(syncs.mock.callCount(), 2);
+  } finally {
+    context.mock.restoreAll();
+    syncBuiltinESMExports();
+  }
 });
