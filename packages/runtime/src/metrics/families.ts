@@ -164,7 +164,7 @@ export class MetricFamilies {
         ...family,
         values: Array.from(read(), ({ le, labels, ...sample }) => ({
           ...sample,
-          labels: le === undefined ? labels : { le, ...labels },
+          labels: le === undefined ? labels : { le: String(le), ...labels },
         })),
       }),
     });
