@@ -24,14 +24,19 @@ void openMember({ dataDirectory: 'member-' + process.pid }).then(async (member) 
 });
 `;
 
-const consensus = (name: string): string => `import { InvalidError, replicate } from '${name}';
+const consensus = (name: string): string => `import { byType, InvalidError, replicate } from '${name}';
 let sum = 0;
 void replicate(
-  { apply: (add: number) => (sum += add), read: () => sum, save: () => sum, load: (saved: number) => void (sum = saved) },
+  {
+    apply: byType({ add: ({ amount }: { amount: number }) => (sum += amount), text: () => String(sum) }),
+    read: () => sum,
+    save: () => sum,
+    load: (saved: number) => void (sum = saved),
+  },
   { dataDirectory: 'sums-' + process.pid, name: 'a', peers: { a: 'http://127.0.0.1:0' } },
 ).then(async (sums) => {
   const refusal = await sums.addMember('no address').catch((error: unknown) => error);
-  console.log((await sums.submit(2)).toFixed(), refusal instanceof InvalidError);
+  console.log((await sums.submit({ type: 'add', amount: 2 })).toFixed(), refusal instanceof InvalidError);
   if (!(await sums.metrics()).includes('synod_consensus_is_leader')) throw new Error('no metrics');
   await sums.close();
 });

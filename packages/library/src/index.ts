@@ -8,4 +8,13 @@ export {
   type SynodErrorCode,
   TimeoutError,
 } from '@synod/sdk/errors.ts';
+export {
+  type AskByType,
+  type BatchCallByType,
+  batchByType,
+  byType,
+  type CallByType,
+  type InputByType,
+  type SubmitByType,
+} from './by-type.ts';
 export * from './replicate.ts';

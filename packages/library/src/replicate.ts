@@ -4,6 +4,7 @@
  */
 
 import { checkChoice } from '@synod/sdk/argument-checks.ts';
+import type { AskByType, MachineByType, SubmitByType } from './by-type.ts';
 import { checkMachine } from './machine/application.ts';
 import type { ReplicatedMachine } from './machine/state-machines.ts';
 import { restoreIfAsked } from './machine-backups.ts';
@@ -42,10 +43,14 @@ export type { ClassCodec, CyclicClassCodec, ValueClass, ValueClasses } from './v
  * Opens this member of a replicated state. Resolves when it has its data and takes part; commands wait for a majority.
  * @throws InvalidError if the options do not fit together, or do not fit the data directory or the cluster
  */
-export async function replicate<Command, Result, Query, Answer, Saved>(
-  machine: ReplicatedMachine<Command, Result, Query, Answer, Saved>,
+export async function replicate<Command, Result, Query, Answer, Saved, Results = unknown, Answers = unknown>(
+  machine:
+    | ReplicatedMachine<Command, Result, Query, Answer, Saved>
+    | (ReplicatedMachine<Command, Result, Query, Answer, Saved> & MachineByType<Command, Results, Answers>),
   options: ReplicationOptions,
-): Promise<ReplicatedState<Command, Result, Query, Answer>> {
+): Promise<
+  SubmitByType<Command, Results> & AskByType<Query, Answers> & ReplicatedState<Command, Result, Query, Answer>
+> {
   checkMachine(machine);
   const config = configOf(options);
   let home: MachineHome | undefined;
@@ -58,7 +63,7 @@ export async function replicate<Command, Result, Query, Answer, Saved>(
     const identity = await identityOf(config, home.disk);
     const member = new ReplicatedMember<Command, Result, Query, Answer>(home, identity, tenancy);
     await member.open();
-    return member;
+    return member as typeof member & SubmitByType<Command, Results> & AskByType<Query, Answers>;
   } catch (error) {
     await tenancy?.leave();
     home?.release();

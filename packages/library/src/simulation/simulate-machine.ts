@@ -1,7 +1,14 @@
 /** `simulateMachine()`: searches for faults in an application's replicated machine, one simulated cluster for each seed and protocol. */
 import { checkChoice, checkOptions, checkWhole } from '@synod/sdk/argument-checks.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
-import type { MachineFactories, MachineSimulation, MachineSimulationReport } from './machine-simulation.ts';
+import type {
+  CommandFor,
+  CommandRandom,
+  MachineFactories,
+  MachineOf,
+  MachineSimulation,
+  MachineSimulationReport,
+} from './machine-simulation.ts';
 
 const SEEDS_DEFAULT = 5;
 
@@ -22,8 +29,12 @@ const OPTIONS: Record<keyof MachineSimulation<never>, true> = {
  * Resolves with a report on each run.
  * @throws MachineSimulationError at the first fault that it finds, and InvalidError if an option is not valid
  */
-export async function simulateMachine<const Factories extends MachineFactories>(
-  options: MachineSimulation<Factories>,
+export async function simulateMachine<
+  const Factories extends MachineFactories,
+  // Without it, TypeScript widens the `type` in `command: () => ({ type: 'add' })` to a string.
+  const Command extends CommandFor<MachineOf<Factories>> = CommandFor<MachineOf<Factories>>,
+>(
+  options: MachineSimulation<Factories> & { readonly command: (random: CommandRandom) => Command },
 ): Promise<MachineSimulationReport[]> {
   checkOptions('simulateMachine()', options, OPTIONS);
   const { command, invariant, setup = [], queries = [], seed, seeds = SEEDS_DEFAULT, members = 3 } = options;
