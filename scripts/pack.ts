@@ -3,7 +3,7 @@
  * pack it. The first argument names the part, and the others go to `npm pack`.
  */
 import { spawnSync } from 'node:child_process';
-import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundleClient, bundleConsensus, CONSENSUS_LIBRARIES, LIBRARIES } from './build.ts';
 import { declarePackageTypes } from './declarations.ts';
@@ -59,8 +59,10 @@ const [partName = '', ...packArguments] = process.argv.slice(2);
 const part = PARTS[partName];
 if (part === undefined) throw new Error(`The first argument must be ${Object.keys(PARTS).join(' or ')}.`);
 const name = `synod-${partName}`;
-const home = join(root, '.cache', name);
-rmSync(home, { recursive: true, force: true });
+// Several tests may pack at once, so each run builds in a folder of its own.
+mkdirSync(join(root, '.cache'), { recursive: true });
+const home = mkdtempSync(join(root, '.cache', `${name}-`));
+process.once('exit', () => rmSync(home, { recursive: true, force: true }));
 await part.bundle(join(home, 'dist'));
 declarePackageTypes(part.libraries, join(home, 'dist'));
 writeFileSync(join(home, 'package.json'), `${JSON.stringify(partManifest(name, part), undefined, 2)}\n`);
