@@ -218,6 +218,12 @@ function listenUrlOf(text: string, isSecure: boolean): string {
 }
 
 function tlsOf({ cert, key, ca, checksAddress = true }: NonNullable<ReplicationOptions['tls']>): TlsConfig {
+  // Deno ends a handshake outside the async context of its connection, so the first peer would crash the process.
+  if (process.versions['deno'] !== undefined)
+    throw new InvalidError(
+      '`tls` does not work under Deno',
+      'Run the member under Node or Bun, or use `http://` addresses on a private network.',
+    );
   return {
     own: { certificateFile: checkFile('`tls.cert`', cert), keyFile: checkFile('`tls.key`', key) },
     authoritiesFile: checkFile('`tls.ca`', ca),

@@ -34,6 +34,17 @@ test('a wrong name, a directory in use, a taken port and a missing certificate',
   );
 });
 
+test('TLS under Deno', async (context) => {
+  const [options] = await optionsOf(context, 'raft', 1);
+  process.versions['deno'] = '2.9.6';
+  context.after(() => delete process.versions['deno']);
+  const tls = { cert: 'member.pem', key: 'member.key', ca: 'authority.pem' };
+  await refuses(
+    { ...options!, peers: { m0: 'https://127.0.0.1:1' }, tls },
+    /under Deno\. Run the member under Node/,
+  );
+});
+
 test('missing functions, addresses and directories', async (context) => {
   const [options] = await optionsOf(context, 'raft', 1);
   const { save: _, ...incomplete } = counter();
