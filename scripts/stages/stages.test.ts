@@ -16,6 +16,7 @@ const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 /** The tests of the examples, each with the file that runs it. */
 const EXAMPLES = {
   'examples/worker.test.ts': 'scripts/package.test.ts',
+  'examples/booking/hall.test.ts': 'packages/lab/interop/member/library-booking.test.ts',
   'examples/orders/shop.test.ts': 'packages/lab/test/examples/orders.test.ts',
   'examples/sqlite/sqlite-machine.test.ts': 'packages/lab/test/examples/sqlite.test.ts',
   'examples/sqlite/simulation.test.ts': 'packages/lab/test/examples/sqlite-simulation.long.test.ts',

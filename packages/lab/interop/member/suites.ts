@@ -18,6 +18,7 @@ export const SUITES: SuiteFolder = {
       install: () =>
         void unpackDebianProgram(join(CACHE, 'prometheus'), { name: 'promtool', from: 'prometheus' }),
     },
+    'library-booking': { isSample: true },
     'library-mixed': { isSample: true },
     'library-moves': {},
     'library-way-back': { isSample: true },
