@@ -26,7 +26,8 @@ export interface Clock {
 
 /**
  * Files in one data directory, by relative path. Reads are synchronous, since only recovery and snapshots read. Writes
- * to one file complete by callback in the order of the calls. An error is final: the member stops (pitfall 26).
+ * to one file complete by callback in the order of the calls. An error is final: the member stops (pitfall 26). Only a
+ * snapshot's file for another member is given up instead.
  */
 export interface Disk {
   /** File names in a directory, sorted; empty if the directory does not exist. */
@@ -61,6 +62,8 @@ export interface Disk {
   truncate(path: string, sizeBytes: number, done: DiskCallback): void;
   /** Removes a file durably. It is no error if the file does not exist. */
   remove(path: string, done: DiskCallback): void;
+  /** The free space, which other groups and programs may share. Default: no limit. */
+  freeBytes?(): number;
 }
 
 export type DiskCallback = (error: DiskError | undefined) => void;
@@ -126,6 +129,8 @@ export interface StateMachine {
   waitsForStore?(go: () => void): boolean;
   /** Makes everything applied so far durable in the backend, without blocking. Never persists part of an entry. */
   persist(done: (error: Error | undefined) => void): void;
+  /** The free disk that `persist` needs, if it writes the whole state anew. Default: 0. */
+  readonly persistBytes?: number;
   /**
    * A consistent image of the current state, unaffected by later changes. Not called while an entry is partly applied.
    * The caller closes it.
@@ -172,7 +177,7 @@ export interface PartialImages {
 
 export interface StateImage {
   readonly index: LogIndex;
-  /** The next piece, at most about 64 KiB, or undefined at the end. */
+  /** The next piece, at most about 64 KiB, or undefined at the end. If it throws, only the transfer fails. */
   next(): Uint8Array | undefined;
   /** Asked before each `next`. True: the piece is not there yet, and the image calls the latest `resume` when it is. */
   waits?(resume: () => void): boolean;
@@ -241,6 +246,8 @@ export type ReplicaEvent =
       /** The part that the last sync of the file took, or undefined if the file was not complete. */
       readonly syncMs: number | undefined;
     }
+  /** A snapshot for another member could not be made, read or removed. This member goes on. `reason` has the remedy. */
+  | { readonly kind: 'snapshotFailed'; readonly reason: string }
   /** A state machine that had lost its state holds everything up to this index again. */
   | { readonly kind: 'stateRegained'; readonly index: number }
   | { readonly kind: 'malformedMessage'; readonly from: MemberId; readonly detail: string }

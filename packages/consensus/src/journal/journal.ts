@@ -89,6 +89,10 @@ export class Journal {
     return this.files.sizeBytes;
   }
 
+  get growthBytes(): number {
+    return this.files.growthBytes;
+  }
+
   get segmentCount(): number {
     return this.files.count;
   }

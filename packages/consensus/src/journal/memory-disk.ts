@@ -98,6 +98,10 @@ export class MemoryDisk implements Disk {
     return used;
   }
 
+  freeBytes(): number {
+    return this.capacityBytes - this.usedBytes;
+  }
+
   /** Every path, sorted. */
   paths(): string[] {
     return [...this.files.keys()].sort();

@@ -72,6 +72,12 @@ export class SegmentFiles {
     return this.segments.reduce((sum, segment) => sum + segment.sizeBytes, 0);
   }
 
+  /** The most free disk that the last segment and the next one may need. The last one may be sparse. */
+  get growthBytes(): number {
+    const lastBytes = this.segments.at(-1)?.sizeBytes ?? 0;
+    return lastBytes + Math.min(this.segmentBytes(), SEGMENT_GROWTH_MAX * lastBytes);
+  }
+
   hasRoom(bytes: number): boolean {
     const last = this.segments.at(-1);
     return last !== undefined && this.endOffset + bytes <= last.sizeBytes;

@@ -75,6 +75,12 @@ export const SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS = 10;
 /** Election timeouts without a transfer after which the sender removes its file, which is as large as the state. */
 export const SNAPSHOT_KEPT_ELECTION_TIMEOUTS = 30;
 
+/** Election timeouts before a snapshot that failed is made again. The pause begins at 1 and doubles up to this. */
+export const SNAPSHOT_PAUSE_ELECTION_TIMEOUTS_MAX = 32;
+
+/** A snapshot's file up to this share of the free space fits on any disk. Refusing it would hardly help the journal. */
+export const SNAPSHOT_HARMLESS_SHARE = 1 / 16;
+
 /** Proposals of one member that wait for their results. */
 export const PENDING_PROPOSALS_MAX = 100_000;
 

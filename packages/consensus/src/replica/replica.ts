@@ -31,6 +31,7 @@ import {
   type Ticket,
 } from '../vocabulary/numbers.ts';
 import { CoreStepper, DurableLog, HeldSends } from './core-stepper.ts';
+import { DiskRoom } from './disk-room.ts';
 import { AwaitedState, MachineDriver, type MachineDriverPorts } from './machine-driver.ts';
 import { PatienceGauge } from './patience-gauge.ts';
 import { PeerInbox } from './peer-inbox.ts';
@@ -145,7 +146,8 @@ export class Replica implements ReplicaApi {
       failed: (reason) => this.fatal(reason),
     };
     this.driver = new MachineDriver(ports, { awaitsState: options.awaitsState ?? false, appliedIndex });
-    this.snapshots = this.snapshotExchange();
+    const room = new DiskRoom(options, journal);
+    this.snapshots = this.snapshotExchange(room);
     this.inbox = new PeerInbox({
       codec: core.codec,
       observer: options.observer,
@@ -161,6 +163,7 @@ export class Replica implements ReplicaApi {
       options: { ...TRIMMING_DEFAULTS, ...options.trimming },
       appliedIndex: () => this.appliedIndex,
       neededAfter: () => this.snapshots.neededAfter,
+      isDiskShort: () => room.isShort,
       trimmed: (index) => this.trimmed(index),
       failed: (reason) => this.fatal(reason),
     });
@@ -177,7 +180,7 @@ export class Replica implements ReplicaApi {
       failed: (error) => this.diskFailed(error),
       synced: (bytes, milliseconds) => this.synced(bytes, milliseconds),
     });
-    this.withDisk(() => this.snapshots.removeStale());
+    this.snapshots.removeStale();
     this.stepper.begin();
   }
 
@@ -186,8 +189,17 @@ export class Replica implements ReplicaApi {
     const { core, patience, snapshots } = this;
     assert(core.entryAt !== undefined && this.group === GROUP_ZERO, 'a feed has the entries of group 0');
     const wake = (): void => this.scheduleTurn();
+    const hasRoomForSnapshot = () => !snapshots.isPaused && this.options.hasRoomForSnapshot?.() !== false;
     this.feed = new Feed(
-      { ...this.options, core, patience, snapshots, read: (done) => this.read(done), wake },
+      {
+        ...this.options,
+        core,
+        patience,
+        snapshots,
+        hasRoomForSnapshot,
+        read: (done) => this.read(done),
+        wake,
+      },
       options,
     );
   }
@@ -426,10 +438,11 @@ export class Replica implements ReplicaApi {
     if (!this.ended) this.driver.logReached();
   }
 
-  private snapshotExchange(): SnapshotExchange {
+  private snapshotExchange(room: DiskRoom): SnapshotExchange {
     const { options, journal } = this;
     return new SnapshotExchange({
       ...options,
+      room,
       patience: this.patience,
       group: this.group,
       incarnation: journal.incarnation,
@@ -531,18 +544,18 @@ export class Replica implements ReplicaApi {
 
   private restored(index: LogIndex): void {
     this.durable.restored(index);
-    this.withDisk(() => this.snapshots.removeStale());
+    this.snapshots.removeStale();
   }
 
   private regained(index: LogIndex): void {
     this.reads.applied(this.options.machine.appliedIndex);
-    this.withDisk(() => this.snapshots.removeStale());
+    this.snapshots.removeStale();
     this.options.observer.observe({ kind: 'stateRegained', index });
   }
 
   private trimmed(index: LogIndex): void {
     this.stepper.run({ kind: 'trim', index });
-    this.withDisk(() => this.snapshots.trimmed(index));
+    this.snapshots.trimmed(index);
     this.options.observer.observe({ kind: 'trimmed', index });
   }
 
@@ -550,12 +563,12 @@ export class Replica implements ReplicaApi {
   private capture(partial: (() => StateImage) | undefined) {
     if (!this.driver.isIdle || this.appliedIndex === NO_INDEX) return undefined;
     if (this.appliedIndex !== this.options.machine.appliedIndex) return undefined;
-    if (this.options.machine.isSettled === false || this.options.hasRoomForSnapshot?.() === false)
-      return undefined;
+    if (this.options.machine.isSettled === false) return undefined;
     const meta = this.core.snapshotMeta(this.appliedIndex);
     try {
       return { image: partial?.() ?? this.options.machine.capture(), meta };
     } catch (error) {
+      // A machine may write to its store here, so the failure is not only that of the image.
       this.fatal(`the state could not be copied for another member: ${(error as Error).message}`);
       return undefined;
     }

@@ -2,10 +2,17 @@
 
 import type { SnapshotMeta } from '../core/effects.ts';
 import type { AnyStateMachine, Clock, Disk, DiskError, Observer, Transport } from '../core/ports.ts';
+import { DiskFailure } from '../journal/journal-error.ts';
 import { type GroupNumber, type LogIndex, logIndex, type MemberId } from '../vocabulary/numbers.ts';
+import type { DiskRoom } from './disk-room.ts';
 import type { ElectionTimeout } from './patience-gauge.ts';
 import type { ReplicaActivity } from './replica-api.ts';
-import { SNAPSHOT_DIRECTORY, snapshotNameIndex, snapshotPath } from './snapshot-files.ts';
+import {
+  SNAPSHOT_DIRECTORY,
+  type SnapshotFailure,
+  snapshotNameIndex,
+  snapshotPath,
+} from './snapshot-files.ts';
 import { encodeSnapshotMessage, type SnapshotMessage } from './snapshot-messages.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { SnapshotSender, type SnapshotSenderPorts } from './snapshot-sender.ts';
@@ -21,6 +28,8 @@ export interface SnapshotExchangePorts {
   readonly machine: AnyStateMachine;
   readonly patience: ElectionTimeout;
   readonly incarnation: number;
+  readonly room: DiskRoom;
+  readonly hasRoomForSnapshot?: SnapshotSenderPorts['hasRoomForSnapshot'];
   readonly capture: SnapshotSenderPorts['capture'];
   /** A transfer ended: with the index of the snapshot, or with 0 if it failed. */
   transferred(to: MemberId, index: LogIndex): void;
@@ -30,6 +39,7 @@ export interface SnapshotExchangePorts {
   /** See SnapshotReceiverPorts. */
   wantsState(index: LogIndex): boolean;
   stateArrived(index: LogIndex): void;
+  /** A file from another member could not be stored. */
   failed(error: DiskError): void;
 }
 
@@ -43,12 +53,14 @@ export class SnapshotExchange {
 
   constructor(ports: SnapshotExchangePorts) {
     this.ports = ports;
-    const { disk, clock, observer, group } = ports;
+    const { disk, clock, observer, group, room } = ports;
     const send = (to: MemberId, message: SnapshotMessage) => this.transmit(to, message);
     this.sender = new SnapshotSender({
       disk,
       clock,
       group,
+      room,
+      hasRoomForSnapshot: ports.hasRoomForSnapshot,
       patience: ports.patience,
       isBacklogged: (to) => ports.transport.isBacklogged?.(to, group, 'snapshot') === true,
       incarnation: ports.incarnation,
@@ -69,7 +81,12 @@ export class SnapshotExchange {
         this.removeStale();
       },
       expired: () => this.removeStale(),
-      failed: ports.failed,
+      gaveUp: (failure, index) => {
+        this.report(failure);
+        // No restart needs a file that was made here. Above the applied index, a received one may have taken its name.
+        if (index !== undefined && index <= ports.machine.appliedIndex)
+          this.remove(snapshotPath(index, group));
+      },
     });
     this.receiver = new SnapshotReceiver({
       disk,
@@ -137,6 +154,10 @@ export class SnapshotExchange {
     return this.sender.neededAfter;
   }
 
+  get isPaused(): boolean {
+    return this.sender.isPaused;
+  }
+
   tick(): void {
     this.sender.tick();
   }
@@ -176,17 +197,40 @@ export class SnapshotExchange {
   removeStale(): void {
     if (this.stopped) return;
     const { disk, machine, group } = this.ports;
-    const inUse = this.sender.pathsInUse();
-    for (const name of disk.list(SNAPSHOT_DIRECTORY)) {
-      const index = snapshotNameIndex(name, group);
-      const path = `${SNAPSHOT_DIRECTORY}/${name}`;
-      if (index === undefined || index > machine.durableIndex) continue;
-      if (inUse.has(path) || this.removing.has(path)) continue;
-      this.removing.add(path);
-      disk.remove(path, (error) => {
-        this.removing.delete(path);
-        if (error !== undefined) this.ports.failed(error);
-      });
+    try {
+      for (const name of disk.list(SNAPSHOT_DIRECTORY)) {
+        const index = snapshotNameIndex(name, group);
+        if (index !== undefined && index <= machine.durableIndex)
+          this.remove(`${SNAPSHOT_DIRECTORY}/${name}`);
+      }
+    } catch (error) {
+      if (!(error instanceof DiskFailure)) throw error;
+      this.report({ kind: 'disk', error: error.diskError });
     }
   }
+
+  private remove(path: string): void {
+    if (this.removing.has(path) || this.sender.pathsInUse().has(path)) return;
+    this.removing.add(path);
+    this.ports.disk.remove(path, (error) => {
+      this.removing.delete(path);
+      if (error !== undefined) this.report({ kind: 'disk', error });
+    });
+  }
+
+  private report(failure: SnapshotFailure): void {
+    this.ports.observer.observe({ kind: 'snapshotFailed', reason: describeFailure(failure) });
+  }
+}
+
+function describeFailure(failure: SnapshotFailure): string {
+  const orElse = 'or hand the leadership to another member';
+  if (failure.kind === 'image')
+    return `the state cannot be copied (${failure.detail}). Remove that cause, ${orElse}.`;
+  if (failure.kind === 'malformed')
+    return `the file is damaged when it is read back (${failure.detail}). Check the disk, ${orElse}.`;
+  const { kind, path, detail } = failure.error;
+  return kind === 'full'
+    ? `the disk has no room for ${path} (${detail}). Free space for a copy of the state, ${orElse}.`
+    : `the disk failed on ${path} (${detail}). Check the disk and the rights to the data directory, ${orElse}.`;
 }

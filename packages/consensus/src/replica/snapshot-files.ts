@@ -9,7 +9,9 @@ import type { Clock, Disk, DiskCallback, DiskError, PartialImages, StateImage } 
 import { DiskFailure } from '../journal/journal-error.ts';
 import { groupPrefix } from '../journal/segment-name.ts';
 import { SnapshotFileEncoder, SnapshotFileReader } from '../journal/snapshot-file.ts';
+import { AssertionFailure } from '../vocabulary/assert.ts';
 import { type GroupNumber, type LogIndex, logIndex } from '../vocabulary/numbers.ts';
+import type { DiskRoom } from './disk-room.ts';
 import {
   BUSY_SNAPSHOT_BYTES_PER_SYNC,
   SNAPSHOT_BYTES_PER_SYNC,
@@ -28,6 +30,13 @@ export type SealResult =
   /** The file is not a complete snapshot file. */
   | { readonly kind: 'malformed'; readonly detail: string }
   | { readonly kind: 'disk'; readonly error: DiskError };
+
+/** Why a snapshot for another member was given up. */
+export type SnapshotFailure =
+  | Exclude<SealResult, { kind: 'sealed' }>
+  | { readonly kind: 'image'; readonly detail: string };
+
+export type ProductionResult = SealResult | SnapshotFailure;
 
 interface SealPorts {
   readonly disk: Disk;
@@ -158,7 +167,7 @@ export interface SnapshotWritten {
   readonly encodingMs: number;
 }
 
-/** Writes an image of the state to a file, in spare time, while the state goes on changing. */
+/** Writes an image of the state to a file, in spare time, while the state goes on changing. After a failure it removes the file. */
 export class SnapshotProduction {
   /** Of the unfinished file. */
   readonly path: string;
@@ -168,8 +177,9 @@ export class SnapshotProduction {
   private readonly ports: SealPorts & { readonly clock: Clock };
   private readonly disk: Disk;
   private readonly clock: Clock;
+  private readonly room: DiskRoom;
   private readonly image: StateImage;
-  private readonly done: (result: SealResult, written: SnapshotWritten) => void;
+  private readonly done: (result: ProductionResult, written: SnapshotWritten) => void;
   private readonly encoder: SnapshotFileEncoder;
   /** Bytes passed to the disk and not written yet. */
   private writingBytes = 0;
@@ -183,24 +193,26 @@ export class SnapshotProduction {
 
   /** Takes ownership of `image` and closes it. */
   constructor(
-    ports: SealPorts & { readonly clock: Clock },
+    ports: SealPorts & { readonly clock: Clock; readonly room: DiskRoom },
     image: StateImage,
     meta: SnapshotMeta,
-    done: (result: SealResult, written: SnapshotWritten) => void,
+    done: (result: ProductionResult, written: SnapshotWritten) => void,
   ) {
     const { disk, group, clock } = ports;
     this.ports = {
       disk,
       group,
-      clock: { nowMs: () => clock.nowMs(), defer: (step) => deferBulk(clock, step) },
+      clock: { nowMs: () => clock.nowMs(), defer: (step) => deferBulk(clock, () => this.ended || step()) },
     };
     this.disk = disk;
     this.encoder = new SnapshotFileEncoder(group);
     this.clock = clock;
+    this.room = ports.room;
     this.image = image;
     this.done = done;
     this.path = snapshotPartPath(meta.index, ports.group, 'own');
     this.disk.remove(this.path, (removeError) => {
+      if (this.ended) return;
       if (removeError !== undefined) return this.end({ kind: 'disk', error: removeError });
       this.disk.create(this.path, 0, (createError) => {
         if (createError !== undefined) return this.end({ kind: 'disk', error: createError });
@@ -208,6 +220,12 @@ export class SnapshotProduction {
         this.turn();
       });
     });
+  }
+
+  /** Gives up if the file, with `moreBytes`, takes room that the member needs. */
+  keepRoom(moreBytes = 0): void {
+    const error = this.room.refusal(this.path, this.encoder.offset, this.writingBytes + moreBytes);
+    if (error !== undefined) this.end({ kind: 'disk', error });
   }
 
   private turn(): void {
@@ -223,7 +241,14 @@ export class SnapshotProduction {
     const stopAt = this.encoder.offset + SNAPSHOT_BYTES_PER_TURN;
     const parts: Uint8Array[] = [];
     while (this.encoder.offset < stopAt && !this.encoded && !this.awaitsPiece()) {
-      const piece = this.image.next();
+      let piece: Uint8Array | undefined;
+      try {
+        piece = this.image.next();
+      } catch (error) {
+        if (error instanceof AssertionFailure) throw error;
+        this.end({ kind: 'image', detail: error instanceof Error ? error.message : String(error) });
+        return;
+      }
       if (piece === undefined) {
         this.encoded = true;
         this.image.close();
@@ -238,7 +263,8 @@ export class SnapshotProduction {
   }
 
   private continueLater(): void {
-    if (this.scheduled || this.encoded || this.writingBytes >= SNAPSHOT_WRITING_BYTES_MAX) return;
+    if (this.ended || this.scheduled || this.encoded || this.writingBytes >= SNAPSHOT_WRITING_BYTES_MAX)
+      return;
     if (this.awaitsPiece()) return;
     this.scheduled = true;
     deferBulk(this.clock, () => this.turn());
@@ -246,6 +272,8 @@ export class SnapshotProduction {
 
   private write(parts: readonly Uint8Array[]): void {
     const bytes = lengthOfAll(parts);
+    this.keepRoom(bytes);
+    if (this.ended) return;
     this.writingBytes += bytes;
     this.unsyncedBytes += bytes;
     this.disk.write(this.path, this.encoder.offset - bytes, parts, (error) => {
@@ -272,10 +300,14 @@ export class SnapshotProduction {
     sealSnapshotFile({ ...this.ports, renaming }, this.path, (result) => this.end(result));
   }
 
-  private end(result: SealResult): void {
+  end(result: ProductionResult): void {
     if (this.ended) return;
     this.ended = true;
     if (!this.encoded) this.image.close();
-    this.done(result, { bytes: this.encoder.offset, encodingMs: this.encodingMs });
+    this.readableBytes = 0;
+    const report = () => this.done(result, { bytes: this.encoder.offset, encodingMs: this.encodingMs });
+    if (result.kind === 'sealed') report();
+    // If the removal fails too, the next start removes the file.
+    else this.disk.remove(this.path, report);
   }
 }

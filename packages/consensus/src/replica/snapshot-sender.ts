@@ -1,22 +1,32 @@
 /**
  * Sends snapshots to replicas that lag behind the log. All receivers of the whole state get the same file, in chunks within
  * a window, and a transfer resumes where the receiver's acknowledgement says. Reports to the core how each transfer ended.
+ * A file that cannot be made or read fails its transfers, and never this member.
  */
 
 import type { SnapshotMeta } from '../core/effects.ts';
-import type { Clock, Disk, DiskError, PartialImages, StateImage } from '../core/ports.ts';
+import type { Clock, Disk, PartialImages, StateImage } from '../core/ports.ts';
 import { DiskFailure } from '../journal/journal-error.ts';
 import { type GroupNumber, type LogIndex, type MemberId, NO_INDEX } from '../vocabulary/numbers.ts';
+import type { DiskRoom } from './disk-room.ts';
 import {
   SNAPSHOT_BYTES_PER_TURN,
   SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS,
   SNAPSHOT_KEPT_ELECTION_TIMEOUTS,
   SNAPSHOT_MESSAGE_BYTES,
+  SNAPSHOT_PAUSE_ELECTION_TIMEOUTS_MAX,
   SNAPSHOT_RETRY_ELECTION_TIMEOUTS,
   SNAPSHOT_WINDOW_BYTES,
 } from './limits.ts';
 import type { ElectionTimeout } from './patience-gauge.ts';
-import { deferBulk, SnapshotProduction, type SnapshotWritten, snapshotPath } from './snapshot-files.ts';
+import {
+  deferBulk,
+  SNAPSHOT_DIRECTORY,
+  type SnapshotFailure,
+  SnapshotProduction,
+  type SnapshotWritten,
+  snapshotPath,
+} from './snapshot-files.ts';
 import { GROWING, type SnapshotFileId, type SnapshotMessage, sameFile } from './snapshot-messages.ts';
 
 interface SnapshotFile {
@@ -47,7 +57,7 @@ interface Transfer {
   isPlanned: boolean;
   /** Ticks since the last message from the receiver. */
   silentTicks: number;
-  /** When the file was first offered. */
+  /** When the file was first offered. Until then, when the transfer began. */
   offeredAtMs: number;
 }
 
@@ -61,6 +71,9 @@ export interface SnapshotSenderPorts {
   readonly clock: Clock;
   readonly group: GroupNumber;
   readonly patience: ElectionTimeout;
+  readonly room: DiskRoom;
+  /** See ReplicaOptions. */
+  readonly hasRoomForSnapshot?: (() => boolean) | undefined;
   /** Whether chunks to this member are still under way. */
   readonly isBacklogged: (to: MemberId) => boolean;
   readonly incarnation: number;
@@ -75,7 +88,8 @@ export interface SnapshotSenderPorts {
   produced(index: LogIndex, facts: ProductionFacts): void;
   /** A file has left `pathsInUse`. */
   expired(): void;
-  failed(error: DiskError): void;
+  /** The file of this index, if there is one, has left `pathsInUse` and should go at once. */
+  gaveUp(failure: SnapshotFailure, index: LogIndex | undefined): void;
 }
 
 export class SnapshotSender {
@@ -88,6 +102,10 @@ export class SnapshotSender {
   /** The number of the next file. Rises until the member restarts. */
   private nextNumber = 1;
   private ticksWithoutTransfer = 0;
+  /** Files that were given up since the last transfer that succeeded. */
+  private failures = 0;
+  /** No file is made until these have passed. */
+  private pauseTicks = 0;
   private stopped = false;
 
   constructor(ports: SnapshotSenderPorts) {
@@ -115,7 +133,7 @@ export class SnapshotSender {
       accepted: false,
       isPlanned: false,
       silentTicks: 0,
-      offeredAtMs: 0,
+      offeredAtMs: this.ports.clock.nowMs(),
     };
     this.transfers.set(to, transfer);
     const planned = (capture: (() => StateImage) | undefined): void => {
@@ -129,6 +147,11 @@ export class SnapshotSender {
   /** Members that are being sent a file. */
   get recipients(): MemberId[] {
     return [...this.transfers.values()].filter(({ file }) => file !== undefined).map(({ to }) => to);
+  }
+
+  /** Whether a file has failed lately, so that the next one must wait. */
+  get isPaused(): boolean {
+    return this.pauseTicks > 0;
   }
 
   isSendingTo(member: MemberId): boolean {
@@ -147,11 +170,12 @@ export class SnapshotSender {
 
   /** Files that must not be removed. */
   pathsInUse(): Set<string> {
-    const paths = new Set<string>();
-    if (this.making !== undefined) paths.add(this.making.file.path);
-    if (this.file !== undefined) paths.add(this.file.path);
-    for (const { file } of this.transfers.values()) if (file !== undefined) paths.add(file.path);
-    return paths;
+    return new Set(this.files().map(({ path }) => path));
+  }
+
+  private files(): SnapshotFile[] {
+    const sent = [...this.transfers.values()].map(({ file }) => file);
+    return [...new Set([this.making?.file, this.file, ...sent])].filter((file) => file !== undefined);
   }
 
   /** The log was trimmed, so a file from below the trim is of no more use. */
@@ -175,6 +199,8 @@ export class SnapshotSender {
 
   tick(): void {
     const { electionTimeoutTicks } = this.ports.patience;
+    if (this.isPaused) this.pauseTicks--;
+    this.keepRoom();
     for (const transfer of [...this.transfers.values()]) {
       if (transfer.file === undefined || this.ports.isBacklogged(transfer.to)) continue;
       // Its completion brings another offer.
@@ -194,6 +220,26 @@ export class SnapshotSender {
     this.ports.expired();
   }
 
+  /** The journal grows while a file is verified and sent. */
+  private keepRoom(): void {
+    this.making?.production.keepRoom();
+    for (const file of this.files()) {
+      if (file === this.making?.file) continue;
+      const error = this.ports.room.refusal(file.path, file.sizeBytes);
+      if (error !== undefined) this.giveUp(file, { kind: 'disk', error });
+    }
+  }
+
+  /** Fails the transfers that have this file or wait for one. A member that still needs a snapshot gets a new transfer. */
+  private giveUp(file: SnapshotFile | undefined, failure: SnapshotFailure): void {
+    const timeouts = Math.min(2 ** this.failures++, SNAPSHOT_PAUSE_ELECTION_TIMEOUTS_MAX);
+    this.pauseTicks = timeouts * this.ports.patience.electionTimeoutTicks;
+    if (this.file === file) this.file = undefined;
+    for (const transfer of [...this.transfers.values()])
+      if (transfer.file === file || transfer.file === undefined) this.finish(transfer, NO_INDEX);
+    this.ports.gaveUp(failure, file?.meta.index);
+  }
+
   acknowledged(from: MemberId, message: Extract<SnapshotMessage, { kind: 'acknowledgement' }>): void {
     const transfer = this.transfers.get(from);
     const file = transfer?.file;
@@ -202,6 +248,7 @@ export class SnapshotSender {
     switch (message.state) {
       case 'installed':
         if (file.sizeBytes !== GROWING) transfer.acknowledged = file.sizeBytes;
+        this.failures = 0;
         this.finish(transfer, file.meta.index);
         return;
       case 'refused':
@@ -251,7 +298,12 @@ export class SnapshotSender {
   }
 
   private produce(transfer: Transfer): void {
-    if (this.making !== undefined) return;
+    if (this.making !== undefined || this.isPaused) return;
+    if (this.ports.hasRoomForSnapshot?.() === false) {
+      const detail = 'the state is larger than half of the free space';
+      this.giveUp(undefined, { kind: 'disk', error: { kind: 'full', path: SNAPSHOT_DIRECTORY, detail } });
+      return;
+    }
     const partial = typeof transfer.image === 'function' ? transfer.image : undefined;
     const captured = this.ports.capture(partial);
     if (captured === undefined) return;
@@ -271,23 +323,13 @@ export class SnapshotSender {
     const production = new SnapshotProduction(this.ports, image, meta, (result, written) => {
       this.making = undefined;
       if (this.stopped) return;
-      switch (result.kind) {
-        case 'disk':
-          this.ports.failed(result.error);
-          return;
-        case 'malformed':
-          this.ports.failed({ kind: 'failed', path: `snapshot at ${meta.index}`, detail: result.detail });
-          return;
-        case 'sealed': {
-          file.sizeBytes = written.bytes;
-          if (partial === undefined) this.file = file;
-          if (isWanted()) this.assign(transfer, file);
-          const milliseconds = this.ports.clock.nowMs() - startedMs;
-          this.ports.produced(meta.index, { ...written, milliseconds, syncMs: result.syncMs });
-          this.assignFiles();
-          return;
-        }
-      }
+      if (result.kind !== 'sealed') return this.giveUp(file, result);
+      file.sizeBytes = written.bytes;
+      if (partial === undefined) this.file = file;
+      if (isWanted()) this.assign(transfer, file);
+      const milliseconds = this.ports.clock.nowMs() - startedMs;
+      this.ports.produced(meta.index, { ...written, milliseconds, syncMs: result.syncMs });
+      this.assignFiles();
     });
     this.making = { file, production };
     // A large file is sent while it is made, and both sides verify it at the same time.
@@ -320,7 +362,9 @@ export class SnapshotSender {
           this.sendChunk(transfer, file);
       } catch (error) {
         if (!(error instanceof DiskFailure)) throw error;
-        this.ports.failed(error.diskError);
+        const failure = { kind: 'disk', error: error.diskError } as const;
+        if (this.making?.file === file) this.making.production.end(failure);
+        else this.giveUp(file, failure);
       }
     });
   }

@@ -26,7 +26,8 @@ export interface TrimmingOptions {
   readonly logBytesMax: number;
   /**
    * For a large state. Up to this size of the log, a leader trims nothing that a running member lacks: neither while its
-   * snapshot is made and sent, nor while it catches up afterwards. Default: 0.
+   * snapshot is made and sent, nor while it catches up afterwards. A leader that is short of disk does not
+   * wait. Default: 0.
    */
   readonly laggardLogBytesMax?: number;
 }
@@ -86,6 +87,8 @@ export interface LogTrimmerPorts {
   appliedIndex(): LogIndex;
   /** See SnapshotSender. */
   neededAfter(): LogIndex | undefined;
+  /** See DiskRoom. */
+  isDiskShort(): boolean;
   /** The journal is trimmed. The core and the snapshot files follow. */
   trimmed(index: LogIndex): void;
   failed(reason: string): void;
@@ -155,7 +158,7 @@ export class LogTrimmer {
 
   private awaitsLaggard(facts: TrimmingFacts): boolean {
     const { core, options } = this.ports;
-    if (facts.logBytes >= (options.laggardLogBytesMax ?? 0)) return false;
+    if (facts.logBytes >= (options.laggardLogBytesMax ?? 0) || this.ports.isDiskShort()) return false;
     if (this.ports.neededAfter() !== undefined) return true;
     const target = trimTarget(facts, facts.appliedIndex, undefined, options);
     return core

@@ -9,14 +9,15 @@ import {
   SNAPSHOT_WRITING_BYTES_MAX,
 } from '../../src/replica/limits.ts';
 import {
+  type ProductionResult,
   readWholeFile,
-  type SealResult,
   SnapshotProduction,
   type SnapshotWritten,
   sealSnapshotFile,
 } from '../../src/replica/snapshot-files.ts';
 import { simpleMembership } from '../../src/vocabulary/membership.ts';
 import { epoch, GROUP_ZERO, logIndex, memberId } from '../../src/vocabulary/numbers.ts';
+import { AMPLE_ROOM } from './toy-machine.ts';
 
 const PIECE_BYTES = 64 * 1024;
 
@@ -29,13 +30,14 @@ const META = {
 class Bench {
   readonly disk = new MemoryDisk();
   readonly group = GROUP_ZERO;
+  readonly room = AMPLE_ROOM;
   readonly jobs: (() => void)[] = [];
   /** Time passes only when a test advances it. */
   ms = 0;
   readonly clock = { nowMs: () => this.ms, defer: (job: () => void) => this.jobs.push(job) };
   taken = 0;
   closes = 0;
-  result: SealResult | undefined;
+  result: ProductionResult | undefined;
   written: SnapshotWritten | undefined;
   /** Duration of reading a piece. */
   pieceMs = 0;

@@ -7,7 +7,7 @@ import { snapshotPath } from '../../src/replica/snapshot-files.ts';
 import { simpleMembership } from '../../src/vocabulary/membership.ts';
 import { epoch, GROUP_ZERO, logIndex } from '../../src/vocabulary/numbers.ts';
 import { PEER } from './scripted-core.ts';
-import { ToyMachine } from './toy-machine.ts';
+import { AMPLE_ROOM, ToyMachine } from './toy-machine.ts';
 
 const index = logIndex(9);
 const path = snapshotPath(index, GROUP_ZERO);
@@ -22,6 +22,7 @@ function exchangeOn(disk: MemoryDisk): SnapshotExchange {
     machine: new ToyMachine({ schedule: (job) => job() }, { index, bodies: [], origins: new Set() }),
     patience: { electionTimeoutTicks: 10 },
     incarnation: 1,
+    room: AMPLE_ROOM,
     capture: () => ({
       image: { index, next: () => undefined, close: () => {} },
       meta: { index, epoch: epoch(2), membership: simpleMembership({ voters: [PEER], learners: [] }) },

@@ -9,6 +9,7 @@ import { SnapshotSender } from '../../src/replica/snapshot-sender.ts';
 import { simpleMembership } from '../../src/vocabulary/membership.ts';
 import { epoch, GROUP_ZERO, logIndex, type MemberId, memberId } from '../../src/vocabulary/numbers.ts';
 import { entries, PEER, ReplicaBench, textMessage } from './scripted-core.ts';
+import { AMPLE_ROOM } from './toy-machine.ts';
 
 const SEND_SNAPSHOT: Effect = {
   kind: 'sendSnapshot',
@@ -133,6 +134,7 @@ test('a sender reports its receivers, and how long each transfer took since the 
     clock: { nowMs: () => nowMs, defer: (job) => job() },
     group: GROUP_ZERO,
     patience: { electionTimeoutTicks: 10 },
+    room: AMPLE_ROOM,
     isBacklogged: () => false,
     incarnation: 1,
     send: (_to, { kind }) => {
@@ -149,7 +151,7 @@ test('a sender reports its receivers, and how long each transfer took since the 
     finished: (to, index, _bytes, milliseconds) => void finished.push([to, index, milliseconds]),
     produced: () => {},
     expired: () => {},
-    failed: (error) => assert.fail(error.detail),
+    gaveUp: ({ kind }) => assert.fail(kind),
   });
   sender.start(PEER, logIndex(9), () => new Uint8Array(1));
   assert.deepEqual(sender.recipients, [], 'there is no file yet');

@@ -5,6 +5,7 @@
 import { ByteReader, latin1Decode, latin1Encode } from '../../src/bytes/reader.ts';
 import { ByteWriter } from '../../src/bytes/writer.ts';
 import type { PartialImages, StateImage, StateMachine, StateRestore } from '../../src/core/ports.ts';
+import { DiskRoom } from '../../src/replica/disk-room.ts';
 import { decodeEnvelope } from '../../src/replica/proposals.ts';
 import type { Entry } from '../../src/vocabulary/entry.ts';
 import { type LogIndex, logIndex, NO_INDEX } from '../../src/vocabulary/numbers.ts';
@@ -22,6 +23,9 @@ interface ToyState {
 }
 
 const EMPTY: ToyState = { index: NO_INDEX, bodies: [], origins: new Set() };
+
+/** The room of a disk without a limit. */
+export const AMPLE_ROOM = new DiskRoom({ disk: {}, machine: {} }, { growthBytes: 0 });
 
 export interface ToyMachineOptions {
   readonly schedule: (job: () => void) => void;

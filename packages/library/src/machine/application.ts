@@ -191,7 +191,9 @@ async function called<Value>(name: string, call: () => Awaitable<Value>, where =
     if (cause instanceof MalformedBytes || cause instanceof DiskFailure) throw cause;
     throw new InvalidError(
       `The machine's \`${name}\` failed${where}: ${(cause as Error | undefined)?.message ?? cause}`,
-      'Remove the cause, and open the member again. Its log has every command.',
+      name === 'snapshot'
+        ? 'Remove the cause.'
+        : 'Remove the cause, and open the member again. Its log has every command.',
       { cause },
     );
   }

@@ -1,5 +1,5 @@
 /** A machine's image as the replica reads it for a snapshot. */
-import { assert, type LogIndex, type StateImage } from '@synod/consensus';
+import { AssertionFailure, assert, type LogIndex, type StateImage } from '@synod/consensus';
 import type { Pieces } from './images.ts';
 import { PIECE_BYTES } from './limits.ts';
 
@@ -11,7 +11,7 @@ export interface MachineImage {
   end(): Promise<void>;
 }
 
-/** Gives the replica one piece at a time, as it asks for them. */
+/** Gives the replica one piece at a time, as it asks for them. If the image fails, `next` throws. Only a bug fails the owner. */
 export function paced(
   index: LogIndex,
   opening: Promise<MachineImage>,
@@ -26,25 +26,28 @@ export function paced(
   }
   const source = pieces();
   let ready: IteratorResult<Uint8Array, undefined> | undefined;
+  let failure: { readonly error: unknown } | undefined;
   let resume = (): void => undefined;
   let isClosed = false;
   const fetch = async (): Promise<void> => {
     ready = undefined;
     try {
       ready = await source.next();
-      if (!isClosed && !owner.isOver()) resume();
     } catch (error) {
-      if (!isClosed && !owner.isOver()) owner.failed(error as Error);
+      if (error instanceof AssertionFailure) return owner.failed(error);
+      failure = { error };
     }
+    if (!isClosed && !owner.isOver()) resume();
   };
   void fetch();
   return {
     index,
     waits(then) {
       resume = then;
-      return ready === undefined || owner.isOver();
+      return (ready === undefined && failure === undefined) || owner.isOver();
     },
     next() {
+      if (failure !== undefined) throw failure.error;
       const piece = ready!.value;
       if (piece !== undefined) void fetch();
       return piece;

@@ -70,6 +70,8 @@ export class UserMachine implements AsyncStateMachine {
   whyUnusable: string | undefined;
   /** Rises with each turn of the event loop that goes into encoding or digesting a large state. Commands wait meanwhile. */
   pauseSteps = 0;
+  /** The size of the state file, which stays until the next one is durable. */
+  persistBytes = 0;
   readonly application: Application;
   readonly record: ClusterRecord;
   readonly values: MachineValues;
@@ -404,6 +406,7 @@ export class UserMachine implements AsyncStateMachine {
 
   private noteSize(): void {
     const bytes = this.parts.disk.size(this.files.statePath!)!;
+    this.persistBytes = bytes;
     this.dueBytes = bytes <= SMALL_STATE_BYTES ? 0 : Math.min(bytes, UNSAVED_LOG_BYTES_MAX);
   }
 

@@ -1,6 +1,10 @@
 /** Turns the events of a replica into lines of a log. */
 import type { Observer, ReplicaEvent } from '@synod/consensus';
 import type { Log } from './log.ts';
+import { Thinning } from './thinning.ts';
+
+/** A failed snapshot is tried again for as long as its cause lasts, so its lines are thinned. */
+const FAILURE_LINE_INTERVAL_MS = 60_000;
 
 export type SnapshotEvent = Extract<
   ReplicaEvent,
@@ -18,6 +22,11 @@ export function replicaObserver(
     readonly onMalformed: (from: string) => void;
   },
 ): Observer {
+  const failures = new Thinning({
+    intervalMs: FAILURE_LINE_INTERVAL_MS,
+    nowMs: () => performance.now(),
+    kindsMax: 100,
+  });
   return {
     observe(event: ReplicaEvent) {
       const { kind, ...facts } = event;
@@ -45,7 +54,14 @@ export function replicaObserver(
         case 'snapshotSent':
           react.onSnapshot(event);
           if (event.ok) log.info('sent a snapshot', rounded(facts));
-          else log.warn('could not send a snapshot; it is tried again', rounded(facts));
+          else if (failures.admit(event.to) !== undefined)
+            log.warn('could not send a snapshot; it is tried again', rounded(facts));
+          return;
+        case 'snapshotFailed':
+          if (failures.admit(kind) !== undefined)
+            log.warn(
+              `A snapshot for a lagging member failed, because ${event.reason} This member goes on, and tries again.`,
+            );
           return;
         case 'snapshotReceived':
           react.onSnapshot(event);

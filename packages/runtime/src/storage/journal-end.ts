@@ -7,6 +7,7 @@ import { closeSync, constants, openSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Disk, DiskCallback, JournalError, RecoveredJournal } from '@synod/consensus';
 import { FRAME_HEADER_BYTES, readFrameHeader } from '@synod/consensus/journal/frame.ts';
+import { spaceNow } from '../volume/volume-space.ts';
 import { toDiskError } from './disk-error.ts';
 import { NodeDisk } from './node-disk.ts';
 
@@ -28,6 +29,15 @@ export class EndRecordingDisk extends NodeDisk {
       if (error !== undefined || !path.endsWith('.log') || offset === 0) done(error);
       else this.recordEnd(chunks[0]!.subarray(0, FRAME_HEADER_BYTES), done);
     });
+  }
+
+  /** A directory that cannot be measured sets no limit. The next write reports its fault. */
+  freeBytes(): number {
+    try {
+      return spaceNow(this.root).freeBytes;
+    } catch {
+      return Number.POSITIVE_INFINITY;
+    }
   }
 
   override close(): void {

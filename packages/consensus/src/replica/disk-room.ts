@@ -1,0 +1,43 @@
+/** Keeps free the disk that a member needs to go on. What it stores for lagging members gives way. */
+import type { AnyStateMachine, Disk, DiskError } from '../core/ports.ts';
+import type { Journal } from '../journal/journal.ts';
+import { SNAPSHOT_HARMLESS_SHARE } from './limits.ts';
+
+interface DiskRoomParts {
+  readonly disk: Pick<Disk, 'freeBytes'>;
+  readonly machine: Pick<AnyStateMachine, 'persistBytes'>;
+}
+
+export class DiskRoom {
+  private readonly parts: DiskRoomParts;
+  private readonly journal: Pick<Journal, 'growthBytes'>;
+
+  constructor(parts: DiskRoomParts, journal: Pick<Journal, 'growthBytes'>) {
+    this.parts = parts;
+    this.journal = journal;
+  }
+
+  get isShort(): boolean {
+    return this.freeBytes < this.neededBytes;
+  }
+
+  /** Why a snapshot's file may not have `sizeBytes`, or undefined. `unwrittenBytes` of them are not on the disk yet. */
+  refusal(path: string, sizeBytes: number, unwrittenBytes = 0): DiskError | undefined {
+    const leftBytes = this.freeBytes - unwrittenBytes;
+    if (sizeBytes <= leftBytes * SNAPSHOT_HARMLESS_SHARE || leftBytes >= this.neededBytes) return undefined;
+    const detail = `at ${mebibytes(sizeBytes)}, it leaves less than the ${mebibytes(this.neededBytes)} that the journal and the state need`;
+    return { kind: 'full', path, detail };
+  }
+
+  private get freeBytes(): number {
+    return this.parts.disk.freeBytes?.() ?? Number.POSITIVE_INFINITY;
+  }
+
+  private get neededBytes(): number {
+    return this.journal.growthBytes + (this.parts.machine.persistBytes ?? 0);
+  }
+}
+
+function mebibytes(bytes: number): string {
+  return `${Math.ceil(bytes / 2 ** 20)} MiB`;
+}
