@@ -102,7 +102,6 @@ export class SnapshotReceiver {
   }
 
   offered(from: MemberId, offer: Offer): void {
-    if (this.stopped) return;
     // This member requested a state but does not need it any more.
     if (offer.install.length === 0 && !this.ports.wantsState(logIndex(offer.index))) {
       this.answer(from, offer.file, 'refused', 0);
@@ -144,14 +143,14 @@ export class SnapshotReceiver {
 
   received(from: MemberId, chunk: Chunk): void {
     const arrival = this.arrival;
-    if (this.stopped || arrival?.from !== from || !sameFile(arrival.file, chunk.file)) return;
+    if (arrival === undefined || arrival.from !== from || !sameFile(arrival.file, chunk.file)) return;
     if (arrival.stage !== 'receiving' || chunk.offset !== arrival.taken || chunk.bytes.length === 0) return;
     if (chunk.offset + chunk.bytes.length > arrival.sizeBytes) return;
     this.hasNewChunk = true;
     arrival.taken += chunk.bytes.length;
     this.ports.disk.write(arrival.path, chunk.offset, [chunk.bytes.slice()], (error) => {
       if (this.stopped || this.arrival !== arrival) return;
-      if (error !== undefined) return this.fail(arrival, error);
+      if (error !== undefined) return this.ports.failed(error);
       arrival.written += chunk.bytes.length;
       if (arrival.written < arrival.sizeBytes) this.acknowledge(arrival);
       else this.verify(arrival);
@@ -163,7 +162,7 @@ export class SnapshotReceiver {
     arrival.synced = arrival.taken;
     beginSync(this.ports.disk, arrival.path, (error) => {
       if (this.stopped || this.arrival !== arrival) return;
-      if (error !== undefined) this.fail(arrival, error);
+      if (error !== undefined) this.ports.failed(error);
     });
   }
 
@@ -187,7 +186,7 @@ export class SnapshotReceiver {
     this.arrival = arrival;
     const then = (step: () => void) => (error: DiskError | undefined) => {
       if (this.stopped || this.arrival !== arrival) return;
-      if (error !== undefined) this.fail(arrival, error);
+      if (error !== undefined) this.ports.failed(error);
       else step();
     };
     const { disk } = this.ports;
@@ -215,7 +214,7 @@ export class SnapshotReceiver {
     sealSnapshotFile({ ...this.ports, fits }, arrival.path, (result) => {
       if (this.stopped) return;
       this.arrival = undefined;
-      if (result.kind === 'disk') return this.fail(arrival, result.error);
+      if (result.kind === 'disk') return this.ports.failed(result.error);
       if (result.kind === 'malformed' || !this.fits(arrival.firstPiece)) {
         this.tellEnded(arrival, undefined);
         return this.answer(arrival.from, arrival.file, 'refused', 0);
@@ -226,12 +225,6 @@ export class SnapshotReceiver {
       if (this.ports.wantsState(arrival.index)) this.ports.stateArrived(arrival.index);
       this.answer(arrival.from, arrival.file, 'installed', arrival.written);
     });
-  }
-
-  /** The file goes first, because other groups may share the disk. */
-  private fail(arrival: Arrival, error: DiskError): void {
-    this.stop();
-    this.ports.disk.remove(arrival.path, () => this.ports.failed(error));
   }
 
   private fits(firstPiece: Uint8Array | undefined): boolean {

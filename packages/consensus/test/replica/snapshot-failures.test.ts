@@ -1,4 +1,4 @@
-/** A snapshot that cannot be made, kept or stored, on either protocol. */
+/** A snapshot that cannot be made or kept, on either protocol. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ProtocolName } from '../../src/core/core.ts';
@@ -34,8 +34,8 @@ class Lagging extends Cluster {
     }
   }
 
-  leaveRoom(bytes: number, members = this.senders): void {
-    for (const { disk } of members) disk.capacityBytes = disk.usedBytes + bytes;
+  leaveRoom(bytes: number): void {
+    for (const { disk } of this.senders) disk.capacityBytes = disk.usedBytes + bytes;
   }
 
   reasons(kind: 'fatal' | 'snapshotFailed', members = this.senders): string[] {
@@ -152,21 +152,5 @@ for (const protocol of ['raft', 'paxos'] as const) {
     cluster.propose(leader, 'x');
     cluster.tick();
     assert.match(cluster.reasons('fatal', [leader])[0] ?? '', /EIO/);
-  });
-
-  test(`D14 ${protocol}: a receiver without room removes its file and stops`, () => {
-    const cluster = new Lagging(protocol);
-    const { laggard } = cluster;
-    cluster.leaveRoom(600 * KIB, [laggard]);
-    cluster.start(laggard);
-    cluster.tick(50);
-    assert.match(cluster.reasons('fatal', [laggard])[0] ?? '', /snapshot/);
-    assert.deepEqual(laggard.disk.list('snapshot'), []);
-    cluster.commit(1, 1);
-    cluster.kill(laggard);
-    cluster.leaveRoom(Number.POSITIVE_INFINITY, [laggard]);
-    cluster.start(laggard);
-    cluster.assertCatchesUp();
-    assert.deepEqual(cluster.reasons('fatal'), []);
   });
 }
