@@ -63,7 +63,7 @@ export const SNAPSHOT_WRITING_BYTES_MAX = 4 * 1024 * 1024;
 /** Bytes of a snapshot file between two syncs. A single sync of a large file would delay the journal's syncs. */
 export const SNAPSHOT_BYTES_PER_SYNC = 4 * 1024 * 1024;
 
-/** The same while clients wait for the journal. */
+/** The same while clients wait for the journal, if the disk keeps up with these syncs. */
 export const BUSY_SNAPSHOT_BYTES_PER_SYNC = 512 * 1024;
 
 /** Election timeouts without a message from the receiver after which a file is offered again. */

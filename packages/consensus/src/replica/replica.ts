@@ -163,6 +163,7 @@ export class Replica implements ReplicaApi {
       options: { ...TRIMMING_DEFAULTS, ...options.trimming },
       appliedIndex: () => this.appliedIndex,
       neededAfter: () => this.snapshots.neededAfter,
+      keepsFile: () => this.snapshots.keepsFile,
       isDiskShort: () => room.isShort,
       trimmed: (index) => this.trimmed(index),
       failed: (reason) => this.fatal(reason),

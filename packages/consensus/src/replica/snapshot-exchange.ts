@@ -154,6 +154,10 @@ export class SnapshotExchange {
     return this.sender.neededAfter;
   }
 
+  get keepsFile(): boolean {
+    return this.sender.keepsFile;
+  }
+
   get isPaused(): boolean {
     return this.sender.isPaused;
   }

@@ -183,6 +183,8 @@ export class SnapshotProduction {
   private readonly encoder: SnapshotFileEncoder;
   /** Bytes passed to the disk and not written yet. */
   private writingBytes = 0;
+  /** Syncs passed to the disk that later writes still wait for. */
+  private waitingSyncs = 0;
   /** Bytes passed to the disk since the last sync. */
   private unsyncedBytes = 0;
   /** Whether the whole image and the footer were passed to the disk. */
@@ -285,10 +287,13 @@ export class SnapshotProduction {
       if (!this.encoded) this.continueLater();
       else if (this.writingBytes === 0) this.seal();
     });
-    const isBusy = this.clock.isQuiet?.() === false;
-    if (this.unsyncedBytes < (isBusy ? BUSY_SNAPSHOT_BYTES_PER_SYNC : SNAPSHOT_BYTES_PER_SYNC)) return;
+    // Small syncs that queue up would tie the file's pace to the disk's latency.
+    const isSmall = this.clock.isQuiet?.() === false && this.waitingSyncs === 0;
+    if (this.unsyncedBytes < (isSmall ? BUSY_SNAPSHOT_BYTES_PER_SYNC : SNAPSHOT_BYTES_PER_SYNC)) return;
     this.unsyncedBytes = 0;
+    this.waitingSyncs++;
     beginSync(this.disk, this.path, (error) => {
+      this.waitingSyncs--;
       if (error !== undefined) this.end({ kind: 'disk', error });
     });
   }

@@ -154,6 +154,11 @@ export class SnapshotSender {
     return this.pauseTicks > 0;
   }
 
+  /** True for some time after the last transfer, too. */
+  get keepsFile(): boolean {
+    return this.file !== undefined;
+  }
+
   isSendingTo(member: MemberId): boolean {
     return this.transfers.has(member);
   }
@@ -203,8 +208,8 @@ export class SnapshotSender {
     this.keepRoom();
     for (const transfer of [...this.transfers.values()]) {
       if (transfer.file === undefined || this.ports.isBacklogged(transfer.to)) continue;
-      // Its completion brings another offer.
-      if (transfer.file.sizeBytes === GROWING) continue;
+      // The receiver may wait for this member, and the file's completion brings another offer.
+      if (transfer.file.sizeBytes === GROWING && transfer.accepted) continue;
       transfer.silentTicks++;
       if (transfer.silentTicks > SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS * electionTimeoutTicks)
         this.finish(transfer, NO_INDEX);

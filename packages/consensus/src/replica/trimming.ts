@@ -87,6 +87,7 @@ export interface LogTrimmerPorts {
   appliedIndex(): LogIndex;
   /** See SnapshotSender. */
   neededAfter(): LogIndex | undefined;
+  keepsFile(): boolean;
   /** See DiskRoom. */
   isDiskShort(): boolean;
   /** The journal is trimmed. The core and the snapshot files follow. */
@@ -161,9 +162,13 @@ export class LogTrimmer {
     if (facts.logBytes >= (options.laggardLogBytesMax ?? 0) || this.ports.isDiskShort()) return false;
     if (this.ports.neededAfter() !== undefined) return true;
     const target = trimTarget(facts, facts.appliedIndex, undefined, options);
+    // A member that restarts just after its snapshot must not need another.
+    const awaitsSilent = this.ports.keepsFile();
     return core
       .status()
-      .progress.some(({ recentlyActive, matchIndex }) => recentlyActive && matchIndex < target);
+      .progress.some(
+        ({ recentlyActive, matchIndex }) => (recentlyActive || awaitsSilent) && matchIndex < target,
+      );
   }
 
   private facts(): TrimmingFacts {

@@ -109,6 +109,17 @@ test('a file is synced in smaller steps beside clients', () => {
   assert.deepEqual(syncs, [1, 4]);
 });
 
+test('small syncs do not queue up on a slow disk', () => {
+  const bench = new Bench();
+  Object.assign(bench.clock, { isQuiet: () => false });
+  bench.begin((4 * SNAPSHOT_BYTES_PER_SYNC) / PIECE_BYTES);
+  while (bench.result === undefined) {
+    while (bench.jobs.length > 0) bench.turn();
+    bench.disk.settleSome(1);
+  }
+  assert(bench.disk.syncs <= 8, `${bench.disk.syncs} syncs`);
+});
+
 test('a full disk ends the production with that reason, and the image is closed', () => {
   const bench = new Bench();
   bench.disk.capacityBytes = 5 * PIECE_BYTES;

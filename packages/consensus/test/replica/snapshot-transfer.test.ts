@@ -6,8 +6,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ProtocolName } from '../../src/core/core.ts';
 import type { PartialImages } from '../../src/core/ports.ts';
+import { SNAPSHOT_KEPT_ELECTION_TIMEOUTS } from '../../src/replica/limits.ts';
 import { decodeSnapshotMessage, GROWING } from '../../src/replica/snapshot-messages.ts';
-import { Cluster, type Member } from './cluster-harness.ts';
+import { Cluster, ELECTION_TIMEOUT_TICKS, type Member } from './cluster-harness.ts';
 import { ToyMachine } from './toy-machine.ts';
 
 const TRIMMING = { snapshotCount: 20, catchUpEntries: 5 };
@@ -146,6 +147,43 @@ for (const protocol of ['raft', 'paxos'] as const) {
       assert.deepEqual([sizes.lastIndexOf(GROWING), earlyChunks > 0], [0, lost !== 'the early']);
       assert.equal(kinds(leader).filter((kind) => kind === 'snapshotSent').length, 1);
     });
+
+  test(`${protocol}: the offer of a file that is still being made is repeated until it is taken`, () => {
+    const { cluster, leader, laggard } = laggingCluster(protocol, 'x'.repeat(30_000));
+    const capture = leader.machine.capture.bind(leader.machine);
+    leader.machine.capture = () =>
+      Object.assign(capture(), { waits: () => leader.disk.usedBytes > usedBytes + 1e6 });
+    const { usedBytes } = leader.disk;
+    const sizes: number[] = [];
+    cluster.loses = (_from, _to, lane, bytes) => {
+      const message = lane === 'snapshot' ? decodeSnapshotMessage(bytes) : undefined;
+      return message?.kind === 'offer' && sizes.push(message.sizeBytes) === 1;
+    };
+    cluster.start(laggard);
+    cluster.tick(5 * ELECTION_TIMEOUT_TICKS);
+    assert.deepEqual(sizes, [GROWING, GROWING]);
+    assert.equal(laggard.disk.list('snapshot').length, 1);
+  });
+
+  test(`${protocol}: the log is kept for a receiver that restarts after its snapshot, but not for ever`, () => {
+    const cluster = new Cluster({ protocol, trimming: { ...TRIMMING, laggardLogBytesMax: 1e9 } });
+    const leader = cluster.elect();
+    const laggard = cluster.followers()[0]!;
+    const trimsWhileDown = (ticks: number): boolean => {
+      const { trimmedIndex } = leader.replica!.status();
+      cluster.tick(ticks);
+      run(cluster, 1, 50);
+      return leader.replica!.status().trimmedIndex > trimmedIndex;
+    };
+    cluster.crash(laggard);
+    assert(trimsWhileDown(3 * ELECTION_TIMEOUT_TICKS));
+    cluster.start(laggard);
+    cluster.tick(40);
+    assertSameState(laggard, leader);
+    cluster.crash(laggard);
+    assert(!trimsWhileDown(3 * ELECTION_TIMEOUT_TICKS));
+    assert(trimsWhileDown(SNAPSHOT_KEPT_ELECTION_TIMEOUTS * ELECTION_TIMEOUT_TICKS));
+  });
 
   test(`${protocol}: a member of 0.10 gets a large file, and no message that it cannot read`, () => {
     const { cluster, leader, laggard } = laggingCluster(protocol, 'x'.repeat(30_000));
