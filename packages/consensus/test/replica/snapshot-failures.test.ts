@@ -47,7 +47,10 @@ class Lagging extends Cluster {
   assertSendersGoOn(cause: RegExp): void {
     assert.deepEqual(this.reasons('fatal'), []);
     assert.match(this.reasons('snapshotFailed')[0] ?? '', cause);
-    for (const { disk } of this.senders) assert.deepEqual(disk.list('snapshot'), []);
+    for (const { disk, events } of this.senders) {
+      assert.deepEqual(disk.list('snapshot'), []);
+      assert(!events.some((event) => event.kind === 'snapshotSent' && event.ok));
+    }
     this.commit(1, 1);
   }
 
