@@ -2,16 +2,17 @@
  * Encodes JavaScript values so that they come back as they went in. A large value is encoded and decoded in pieces, so it needs neither
  * one long string nor one long turn. docs/decisions/0003-libraries.md says why no library does this.
  */
-import { ByteReader, ByteWriter, latin1Decode, MalformedBytes } from '@synod/consensus';
+import { ByteReader, ByteWriter, MalformedBytes } from '@synod/consensus';
 import { InvalidError } from '@synod/sdk/errors.ts';
 import { type ClassRules, type ClassTable, NO_CLASSES, setField } from './classes.ts';
-import { ObjectNumbers, PLAIN_DATA, shapeOf, TAG, type ValueRules } from './shapes.ts';
+import { isObject, ObjectNumbers, PLAIN_DATA, shapeOf, TAG, type ValueRules } from './shapes.ts';
 
 /** A loop copies a shorter string faster than a call into Node. */
 const SHORT_STRING_LENGTH = 48;
 const NOT_ASCII = /[^\0-\x7f]/;
 const ERRORS = [EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError];
 const VIEW_NAME = /^(DataView|(Big)?(Int|Uint|Float)\d+(Clamped)?Array)$/;
+const FIRST_BYTES = 64;
 const FLOAT = Buffer.alloc(8);
 
 /** The bytes name a class that the reader lacks. */
@@ -25,11 +26,20 @@ export class MissingClass extends InvalidError {
 }
 
 export function encodeValue(value: unknown, rules = PLAIN_DATA): Uint8Array {
-  return new ValueEncoder(value, rules).next(Number.POSITIVE_INFINITY)!;
+  if (isObject(value)) return new ValueEncoder(value, rules).next(Number.POSITIVE_INFINITY)!;
+  const writer = new ByteWriter(FIRST_BYTES);
+  writePrimitive(writer, value, rules);
+  return writer.finish();
 }
 
 /** The value shares no memory with the bytes. @throws MalformedBytes or MissingClass */
 export function decodeValue(bytes: Uint8Array, classes = NO_CLASSES): unknown {
+  if (bytes[0]! < TAG.reference) {
+    const reader = new ByteReader(bytes);
+    const value = readPrimitive(reader, reader.u8());
+    reader.end();
+    return value;
+  }
   const decoder = new ValueDecoder(classes);
   if (!decoder.write(bytes)) throw new MalformedBytes('a value that ends too early');
   return decoder.value;
@@ -51,7 +61,7 @@ export class ValueEncoder {
   private readonly numbers = new ObjectNumbers();
   /** The open instances that a reader makes only when it has all their content. */
   private unmade: Set<object> | undefined;
-  private readonly writer = new ByteWriter(64);
+  private readonly writer = new ByteWriter(FIRST_BYTES);
 
   constructor(value: unknown, rules: ValueRules) {
     this.rules = rules;
@@ -77,26 +87,11 @@ export class ValueEncoder {
   }
 
   private write(writer: ByteWriter, value: unknown): void {
-    if (typeof value === 'string') writeString(writer, value);
-    else if (typeof value === 'number') writeNumber(writer, value);
-    else if (typeof value === 'boolean') writer.u8(value ? TAG.true : TAG.false);
-    else if (value === undefined) writer.u8(TAG.undefined);
-    else if (value === null) writer.u8(TAG.null);
-    else if (typeof value === 'object') {
+    if (isObject(value)) {
       const number = this.numbers.get(value);
       if (number === undefined) this.writeObject(writer, value);
       else this.writeReference(writer, value, number);
-    } else if (typeof value === 'bigint') {
-      writer.u8(TAG.bigint);
-      writer.latin1(String(value));
-    } else {
-      this.rules.onLoss({
-        kind: 'changed',
-        type: typeof value,
-        what: `a ${typeof value}, which comes back as null`,
-      });
-      writer.u8(TAG.null);
-    }
+    } else writePrimitive(writer, value, this.rules);
   }
 
   private writeObject(writer: ByteWriter, value: object): void {
@@ -132,6 +127,21 @@ export class ValueEncoder {
       writer.u8(TAG.reference);
       writer.varint(number);
     }
+  }
+}
+
+function writePrimitive(writer: ByteWriter, value: unknown, rules: ValueRules): void {
+  if (typeof value === 'string') writeString(writer, value);
+  else if (typeof value === 'number') writeNumber(writer, value);
+  else if (typeof value === 'boolean') writer.u8(value ? TAG.true : TAG.false);
+  else if (value === undefined) writer.u8(TAG.undefined);
+  else if (typeof value === 'bigint') {
+    writer.u8(TAG.bigint);
+    writer.latin1(String(value));
+  } else {
+    const type = typeof value;
+    if (value !== null) rules.onLoss({ kind: 'changed', type, what: `a ${type}, which comes back as null` });
+    writer.u8(TAG.null);
   }
 }
 
@@ -263,11 +273,14 @@ function readPrimitive(reader: ByteReader, tag: number): unknown {
 }
 
 export function readString(reader: ByteReader, tag: number = reader.u8()): string {
-  const bytes = reader.bytes();
-  if (tag === TAG.utf16) return asBuffer(bytes).toString('utf16le');
-  let bits = bytes.length <= SHORT_STRING_LENGTH ? 0 : 0x80;
-  for (let at = 0; at < bytes.length && bits < 0x80; at++) bits |= bytes[at]!;
-  return bits < 0x80 ? latin1Decode(bytes) : asBuffer(bytes).toString();
+  const { offset } = reader;
+  if (tag === TAG.utf8 && reader.varint() <= SHORT_STRING_LENGTH) {
+    reader.offset = offset;
+    const text = reader.latin1();
+    if (!NOT_ASCII.test(text)) return text;
+  }
+  reader.offset = offset;
+  return asBuffer(reader.bytes()).toString(tag === TAG.utf8 ? 'utf8' : 'utf16le');
 }
 
 /** A container is still empty. */

@@ -146,24 +146,31 @@ function withFields(
 
 /** V8 refuses a Map with more than twice as many entries. */
 const OBJECTS_A_MAP = 2 ** 23;
+/** Most commands and results have fewer objects, and a search among them costs less than making a Map. */
+const OBJECTS_IN_A_LIST = 8;
 
 /** A number for each object that a walk has met, however many they are. */
 export class ObjectNumbers {
   size = 0;
-  private readonly full: Map<object, number>[] = [];
-  private latest = new Map<object, number>();
+  private readonly first: object[] = [];
+  private readonly later: Map<object, number>[] = [];
 
   get(value: object): number | undefined {
-    return this.latest.get(value) ?? this.full.find((numbers) => numbers.has(value))?.get(value);
+    for (const numbers of this.later) {
+      const number = numbers.get(value);
+      if (number !== undefined) return number;
+    }
+    const at = this.first.indexOf(value);
+    return at < 0 ? undefined : at;
   }
 
   /** @returns the next number, from 0 */
   add(value: object): number {
-    if (this.latest.size === OBJECTS_A_MAP) {
-      this.full.push(this.latest);
-      this.latest = new Map();
+    if (this.size < OBJECTS_IN_A_LIST) this.first.push(value);
+    else {
+      if ((this.size - OBJECTS_IN_A_LIST) % OBJECTS_A_MAP === 0) this.later.push(new Map());
+      this.later.at(-1)!.set(value, this.size);
     }
-    this.latest.set(value, this.size);
     return this.size++;
   }
 }
