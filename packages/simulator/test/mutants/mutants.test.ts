@@ -45,7 +45,7 @@ const KNOWN_SEEDS: Readonly<Record<string, number>> = {
   'stale-promises-counted': 777,
   'chosen-left-out-of-promise': 34,
   'chosen-not-learned-first': 34,
-  'promise-with-a-chunk-missing': 18,
+  'promise-with-a-chunk-missing': 52,
   'half-for-a-majority': 9,
   'learners-counted': 15,
   'retirement-too-early': 11,
