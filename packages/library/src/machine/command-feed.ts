@@ -1,6 +1,6 @@
 /** The applied commands, for readers outside `apply`. The member only queues bytes, so no reader can hold it up or change its state. */
 import { atAbort } from '@synod/sdk/cancellation.ts';
-import { ENTRY_OVERHEAD_BYTES, FEED_BYTES_MAX } from './limits.ts';
+import { FEED_BYTES_MAX, FEED_EVENT_BYTES } from './limits.ts';
 
 /** A command that this member has applied. */
 export interface FeedEntry<Command> {
@@ -28,53 +28,53 @@ export type FeedEvent<Command, Result> =
 type AnyEvent = FeedEvent<unknown, unknown>;
 type ResetCause = Extract<AnyEvent, { kind: 'reset' }>['cause'];
 
+/** All readers share one list of events. What the slowest has read is garbage. */
 interface QueuedEvent {
-  readonly bytes: number;
+  /** The size of all events up to this one. */
+  readonly endBytes: number;
   /** Runs in the reader's turn, and makes a copy for it. */
   decode(): AnyEvent;
   next?: QueuedEvent;
 }
 
 class FeedReader implements AsyncIterableIterator<AnyEvent> {
-  private first: QueuedEvent | undefined;
-  private last: QueuedEvent | undefined;
-  private bytes = 0;
-  private more = Promise.withResolvers<void>();
-  private isAwaited = false;
+  /** The event that was read last. Undefined after `return`. */
+  private position: QueuedEvent | undefined;
+  /** Comes before the next event. */
+  private reset: ResetCause | undefined = 'start';
+  private more: PromiseWithResolvers<void> | undefined;
   private hasEnded = false;
   private readonly left: () => void;
 
-  constructor(left: () => void) {
+  constructor(position: QueuedEvent, left: () => void) {
+    this.position = position;
     this.left = left;
   }
 
-  push(event: QueuedEvent): void {
-    if (this.bytes > FEED_BYTES_MAX) {
-      this.drop();
-      this.push(resetOf('overflow'));
+  /** An event has been added after this one. */
+  grew(before: QueuedEvent): void {
+    if (before.endBytes - this.position!.endBytes > FEED_BYTES_MAX) {
+      this.position = before;
+      this.reset = 'overflow';
     }
-    const queued = { bytes: event.bytes, decode: event.decode };
-    if (this.first === undefined) this.first = queued;
-    else this.last!.next = queued;
-    this.last = queued;
-    this.bytes += event.bytes;
-    if (this.isAwaited) this.wake();
+    this.wake();
   }
 
   async next(): Promise<IteratorResult<AnyEvent, undefined>> {
-    while (this.first === undefined) {
+    while (this.reset === undefined && this.position?.next === undefined) {
       if (this.hasEnded) return { done: true, value: undefined };
-      this.isAwaited = true;
+      this.more ??= Promise.withResolvers();
       await this.more.promise;
     }
-    const { bytes, decode, next } = this.first;
-    this.first = next;
-    this.bytes -= bytes;
-    return { done: false, value: decode() };
+    const { reset: cause } = this;
+    this.reset = undefined;
+    if (cause !== undefined) return { done: false, value: { kind: 'reset', cause } };
+    this.position = this.position!.next!;
+    return { done: false, value: this.position.decode() };
   }
 
   async return(): Promise<IteratorResult<AnyEvent, undefined>> {
-    this.drop();
+    this.position = this.reset = undefined;
     this.end();
     return { done: true, value: undefined };
   }
@@ -90,15 +90,9 @@ class FeedReader implements AsyncIterableIterator<AnyEvent> {
     return this;
   }
 
-  private drop(): void {
-    this.first = this.last = undefined;
-    this.bytes = 0;
-  }
-
   private wake(): void {
-    this.isAwaited = false;
-    this.more.resolve();
-    this.more = Promise.withResolvers();
+    this.more?.resolve();
+    this.more = undefined;
   }
 }
 
@@ -106,6 +100,7 @@ export class CommandFeed {
   /** Until this member's start is in its state. */
   private isReplaying = true;
   private readonly readers = new Set<FeedReader>();
+  private last: QueuedEvent = { endBytes: 0, decode: () => ({ kind: 'reset', cause: 'start' }) };
   private hasEnded = false;
 
   get hasReaders(): boolean {
@@ -114,12 +109,11 @@ export class CommandFeed {
 
   follow(signal: AbortSignal | undefined): AsyncIterableIterator<AnyEvent> {
     let forget = (): void => undefined;
-    const reader: FeedReader = new FeedReader(() => {
+    const reader: FeedReader = new FeedReader(this.last, () => {
       this.readers.delete(reader);
       forget();
     });
     this.readers.add(reader);
-    reader.push(resetOf('start'));
     forget = atAbort([signal], () => void reader.return());
     if (this.hasEnded) void reader.return();
     return reader;
@@ -128,16 +122,16 @@ export class CommandFeed {
   /** @param bytes the size of what `decode` keeps */
   add(bytes: number, decode: (isReplay: boolean) => AnyEvent): void {
     const { isReplaying } = this;
-    this.tell({ bytes: bytes + ENTRY_OVERHEAD_BYTES, decode: () => decode(isReplaying) });
+    this.tell(bytes, () => decode(isReplaying));
   }
 
   endReplay(): void {
-    if (this.isReplaying) this.tell(resetOf('caughtUp'));
+    if (this.isReplaying) this.tell(0, () => ({ kind: 'reset', cause: 'caughtUp' }));
     this.isReplaying = false;
   }
 
   replaced(): void {
-    this.tell(resetOf('snapshot'));
+    this.tell(0, () => ({ kind: 'reset', cause: 'snapshot' }));
   }
 
   end(): void {
@@ -145,11 +139,10 @@ export class CommandFeed {
     for (const reader of this.readers) reader.end();
   }
 
-  private tell(event: QueuedEvent): void {
-    for (const reader of this.readers) reader.push(event);
+  private tell(bytes: number, decode: () => AnyEvent): void {
+    if (this.hasEnded) return;
+    const before = this.last;
+    this.last = before.next = { endBytes: before.endBytes + bytes + FEED_EVENT_BYTES, decode };
+    for (const reader of this.readers) reader.grew(before);
   }
-}
-
-function resetOf(cause: ResetCause): QueuedEvent {
-  return { bytes: ENTRY_OVERHEAD_BYTES, decode: () => ({ kind: 'reset', cause }) };
 }

@@ -42,7 +42,7 @@ export const DIGEST_PAUSE_FACTOR = 100;
 export const REPLAY_DIGEST_PAUSE_FACTOR = 10;
 /** A digest is stable if it is the same after these waits. A time stamp may count whole seconds. */
 export const STABILITY_WAITS_MS = [2, 1_100];
-/** The size of a state up to which `load` is tested for keeping its digest. */
+/** The size of a state up to which every `load` is tested for keeping its digest. The test doubles the time of a start. */
 export const LOAD_TEST_PIECES_MAX = 16;
 /** If digests differ, the verdict waits so long for the reports of the other voters. */
 export const SPLIT_TICKS = TICKS_PER_ELECTION / 2;
@@ -53,5 +53,7 @@ export const UNSAVABLE_RETRY_BYTES = 16 * MIB;
 
 /** What waits for one reader of the feed. Beyond this, it is dropped and the reader is told. */
 export const FEED_BYTES_MAX = 32 * MIB;
+/** About what an event of the feed takes in memory beside its command and result. */
+export const FEED_EVENT_BYTES = 650;
 /** The warnings about a machine that a member logs and lists. */
 export const WARNINGS_MAX = 100;
