@@ -114,9 +114,9 @@ export class MemberMoves {
   /** Asks the members in the list and in `peers`. Resolves at the first answer, and after an election timeout at the latest. */
   private search(): Promise<void> {
     const { config, member } = this.parts;
-    const others = [...member.state.directory.list(), ...config.founders].filter(
-      ({ name }) => name !== config.name,
-    );
+    // A list without applied entries has the founders' first addresses, which may be long gone.
+    const listed = member.state.appliedIndex === 0 ? [] : member.state.directory.list();
+    const others = [...listed, ...config.founders].filter(({ name }) => name !== config.name);
     const urls = new Set(others.flatMap(({ peerUrls }) => peerUrls));
     const questions = [...urls]
       .filter((url) => url !== this.ownUrl && this.canDial(url) && !this.asking.has(url))
@@ -156,7 +156,9 @@ export class MemberMoves {
     }
     const holder = directory.list().find(({ peerUrls }) => peerUrls.includes(ownUrl));
     if (holder !== undefined) {
-      this.warnOnce(`${holder.name || 'a new member'} is listed there. Move or remove that member.`);
+      this.warnOnce(
+        `${holder.name || 'a new member'} is listed there. It waits until that member has moved or is removed.`,
+      );
       if (listed.length === 0) return;
     }
     this.isEntering = true;

@@ -1,6 +1,8 @@
 /** A member's connections to its peers, and what their refusals mean for it. */
+import { isDeepStrictEqual } from 'node:util';
 import { allMembers, memberId as toMemberId } from '@synod/consensus';
 import { THRIFTY_INTERVAL_MS } from '@synod/consensus/replica/limits.ts';
+import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { RefusingPeers } from '@synod/runtime/embedding/refusing-peers.ts';
 import type { ConnectionRefusal } from '@synod/runtime/log/refusal-log.ts';
 import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
@@ -93,15 +95,18 @@ export class MemberNetwork {
   }
 
   private connect(): void {
-    const { tenant, peerTls } = this.parts.home.config;
+    const { tenant, peerTls, listenUrl } = this.parts.home.config;
+    const own = addressOf(listenUrl);
     this.peers.moved = this.moves.found;
     const peers = this.peers.addresses();
     for (const [id, addresses] of peers) {
       const usable = addresses.filter(({ isSecure }) => !isSecure || peerTls !== undefined);
       if (usable.length === 0 && addresses.length > 0) this.reportNeedOfTls(id);
+      // A former member may be listed at this member's own address.
+      const others = usable.filter((address) => !isDeepStrictEqual(address, own));
       peers.set(
         id,
-        usable.map((address) => ({ ...address, tenant })),
+        others.map((address) => ({ ...address, tenant })),
       );
     }
     this.transport.setPeers(peers);

@@ -140,7 +140,7 @@ export class PeerTalk {
   private hearReport(from: MemberId, report: ComparisonReport): void {
     const { self, replica } = this.parts;
     this.reports.set(from, report);
-    const { role, membership } = replica.status();
+    const { role, membership, progress } = replica.status();
     if (role !== 'leader' || report.index !== this.report?.index || this.proposing.has('verdict')) return;
     const reporters = [...this.reports].filter(([, { index }]) => index === report.index);
     const votes = reporters
@@ -148,10 +148,14 @@ export class PeerTalk {
       .sort(([a], [b]) => Number(b === self) - Number(a === self));
     if (this.counted.index !== report.index || votes.length < majoritySize(membership.voters.length))
       this.counted = { index: report.index, atTick: this.ticks };
+    const isAwaited = progress.some(
+      ({ id, recentlyActive }) =>
+        recentlyActive && membership.voters.includes(id) && this.reports.get(id)?.index !== report.index,
+    );
     const result = tally(
       votes.map(([, vote]) => vote),
       membership.voters.length,
-      this.ticks - this.counted.atTick >= SPLIT_TICKS,
+      !isAwaited || this.ticks - this.counted.atTick >= SPLIT_TICKS,
     );
     if (result.kind === 'verdict') this.propose(result);
     if (result.kind === 'dispute')
