@@ -72,7 +72,7 @@ export type MachineMemberEvent =
   /** No member stops for it. */
   | { readonly kind: 'digestsDiffer'; readonly difference: StateDifference }
   /** The member takes no more calls. Its owner closes it. */
-  | { readonly kind: 'failed'; readonly reason: string };
+  | { readonly kind: 'failed'; readonly reason: string; readonly isDifference: boolean };
 
 export interface MachineMemberParts {
   readonly machine: AnyMachine;
@@ -279,23 +279,24 @@ export class MachineMember {
     return this.stopping;
   }
 
-  private fail(reason: string): void {
+  private fail(reason: string, isDifference = false): void {
     if (this.hasEnded || this.running === undefined) return;
     this.end(`has failed: ${reason}`);
-    this.parts.observe({ kind: 'failed', reason });
+    this.parts.observe({ kind: 'failed', reason, isDifference });
   }
 
   private differs(difference: StateDifference): void {
     const { whenDiffers, log, observe } = this.parts;
     const finding = `differs from the others in ${describeDifference(difference)}. ${LIKELY_CAUSES}`;
-    if (whenDiffers === 'fetch') {
+    const fetches = whenDiffers === 'fetch' || this.state.digests.isDoubtOfLoad;
+    if (fetches) {
       log.warn(`This member ${finding} It fetches their state now.`);
       this.state.giveUp(this.state.whyUnusable!);
       this.running!.replica.awaitState();
     }
     observe({ kind: 'differs', difference });
-    if (whenDiffers !== 'fetch')
-      this.fail(`this member ${finding} When it is opened again, it replaces its state by theirs.`);
+    if (!fetches)
+      this.fail(`this member ${finding} When it is opened again, it replaces its state by theirs.`, true);
   }
 
   private warnOnce(message: string): void {

@@ -320,10 +320,9 @@ export class ReplicatedMember<Command, Result, Query, Answer>
       this.counts.differences++;
       this.emit('differs', event.difference);
     } else if (event.kind === 'failed') {
-      const differs = this.counts.differences > 0 && this.home.config.whenDiffers !== 'fetch';
       // Some reasons of the replica are a bare cause.
       const remedy = event.reason.endsWith('.') ? '' : '. Remove the cause, and open the member again.';
-      this.fail({ kind: differs ? 'differs' : 'broken', reason: event.reason + remedy });
+      this.fail({ kind: event.isDifference ? 'differs' : 'broken', reason: event.reason + remedy });
     } else if (event.kind !== 'listChanged' && event.kind !== 'digestsDiffer') this.replicaLog.observe(event);
     this.reviewSoon();
   }

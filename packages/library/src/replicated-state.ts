@@ -86,7 +86,7 @@ export interface ReplicatedState<Command, Result, Query, Answer> extends AsyncDi
 export interface ReplicationEvents {
   /** The name of the new leader, or undefined while this member knows none. */
   readonly leader: string | undefined;
-  /** The new list, when a member is added, first starts, gets a vote or is removed. */
+  /** The new list, when a member is added, first starts, gets a vote, moves or is removed. */
   readonly members: readonly ReplicaMember[];
   /** This member differs from the majority. */
   readonly differs: StateDifference;

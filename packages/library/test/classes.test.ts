@@ -4,8 +4,13 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
 import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
+import { transformSync } from 'esbuild';
 import { type MachineSettings, replicate } from '../src/replicate.ts';
 import { simulateMachine } from '../src/simulation/testing.ts';
+import { classTableOf, hasPrivateState } from '../src/values/classes.ts';
+import { Digester } from '../src/values/digest.ts';
+import { Fingerprinter } from '../src/values/fingerprint.ts';
+import { PLAIN_DATA } from '../src/values/shapes.ts';
 import { optionsOf } from './counter.ts';
 import { clusterOf } from './machines.ts';
 
@@ -129,6 +134,38 @@ test('a command that was applied resolves whatever its result holds, and a repet
       (error) => error instanceof Refusal && error.message === 'no',
     );
   }
+});
+
+test('an instance of a listed class compares like the plain object that an earlier snapshot has', () => {
+  class Point {
+    x = 1;
+  }
+  const rules = { ...PLAIN_DATA, classes: classTableOf({ Point }) };
+  for (const Walk of [Digester, Fingerprinter]) {
+    const hashOf = (point: object) => new Walk([point], rules).next(Number.POSITIVE_INFINITY);
+    assert.equal(hashOf(new Point()), hashOf({ x: 1 }));
+    assert.notEqual(hashOf(new Point()), hashOf({ x: 2 }));
+  }
+});
+
+test('private fields are found in compiled classes too, and private methods are no state', () => {
+  const members = {
+    '#paid = []; pay() { this.#paid.push(1); }': true,
+    '#cents = 0; pay() { this.#cents++; }': true,
+    'cents = 0; #add() { this.cents++; } get #all() { return 1; } pay() { this.#add(this.#all); }': false,
+  };
+  for (const target of ['es2021', 'es2022'])
+    for (const [source, isState] of Object.entries(members)) {
+      const { code } = transformSync(`class Ledger { ${source} }`, { target });
+      assert.equal(hasPrivateState(new Function(`${code}; return Ledger.prototype;`)()), isState, code);
+    }
+});
+
+test('a result keeps the built-in objects that the encoding lacks', async (context) => {
+  const apply = () => ({ file: new Blob(['tea']), error: new DOMException('late', 'TimeoutError') });
+  const { members } = await clusterOf(context, 'raft', [{ ...bank(), apply }]);
+  const { file, error } = (await members[0]!.submit(1)) as ReturnType<typeof apply>;
+  assert.deepEqual([await file.text(), error.name], ['tea', 'TimeoutError']);
 });
 
 test('a command that was never sent says so', async (context) => {

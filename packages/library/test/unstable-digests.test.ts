@@ -20,11 +20,14 @@ function noting(note: () => unknown, loaded = (saved: number[]) => saved) {
   return machine;
 }
 
+/** A start does not test the `load` of so much. */
+const LARGE = Array.from({ length: 24 }, () => Buffer.alloc(256 * 1024));
+
 type Member = ReplicatedState<unknown, unknown, unknown, number>;
 
 async function goesOnAfter(warning: RegExp, warned: Member, members: Member[]): Promise<void> {
   await until(`the warning ${warning}`, async () => {
-    await members[0]!.submit(1);
+    await members[0]!.submit(1).catch(() => undefined);
     return warned.status().warnings.some((line) => warning.test(line));
   });
   await members[0]!.submit(1);
@@ -48,17 +51,27 @@ describe('digests', { concurrency: true }, () => {
       await goesOnAfter(/no digest has a majority/, members[1]!, members.slice(0, 2));
     });
 
-    test(`${protocol}: a \`load\` that tidies up stops no member`, async (context) => {
-      const machine = () =>
-        Object.assign(
-          noting(
-            () => 0,
-            (list) => list.sort(),
-          ),
-          { list: [2, 1] },
-        );
+    for (const [size, ballast] of Object.entries({ small: [], large: LARGE }))
+      test(`${protocol}: a \`load\` that tidies up a ${size} state stops no member`, async (context) => {
+        const sorted = (list: number[]) => list.sort();
+        const machine = () =>
+          Object.assign(
+            noting(() => ballast, sorted),
+            { list: [2, 1] },
+          );
+        const { members, reopen } = await clusterOf(context, protocol, [0, 1, 2].map(machine));
+        await goesOnAfter(/may not give back the state/, await reopen(2, machine()), members);
+      });
+
+    test(`${protocol}: a member that restarts with other code is found in a large state`, async (context) => {
+      const machine = () => noting(() => LARGE);
       const { members, reopen } = await clusterOf(context, protocol, [0, 1, 2].map(machine));
-      await goesOnAfter(/may not give back the state/, await reopen(2, machine()), members);
+      const other = machine();
+      const odd = await reopen(2, Object.assign(other, { apply: () => void other.list.push(2) }));
+      await until('a failure', async () => {
+        await members[0]!.submit(1).catch(() => undefined);
+        return odd.status().failure?.kind === 'differs';
+      });
     });
 
     test(`${protocol}: one differing digest stops no member, and a lasting difference in a cycle does`, async (context) => {

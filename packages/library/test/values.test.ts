@@ -167,7 +167,7 @@ test("JSON's values are given only where JSON can hold the whole", () => {
 });
 
 test('an image that is cut or changed anywhere is refused', async () => {
-  const whole = await buffer(imageOf([encodeValue({ index: 1 })], [Buffer.from('state')]));
+  const whole = await buffer(imageOf(false, [encodeValue({ index: 1 })], [Buffer.from('state')]));
   const read = async (bytes: Uint8Array) => (await openImage([bytes], CLOCK)).finish();
   await read(whole);
   for (let at = 0; at < whole.length; at++) {

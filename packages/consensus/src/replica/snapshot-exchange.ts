@@ -235,6 +235,6 @@ function describeFailure(failure: SnapshotFailure): string {
     return `the file is damaged when it is read back (${failure.detail}). Check the disk, ${orElse}.`;
   const { kind, path, detail } = failure.error;
   return kind === 'full'
-    ? `the disk has no room for ${path} (${detail}). Free space for a copy of the state, ${orElse}.`
+    ? `the disk has no room for ${path} (${detail}). Free more space, so that a copy of the state fits too, ${orElse}.`
     : `the disk failed on ${path} (${detail}). Check the disk and the rights to the data directory, ${orElse}.`;
 }

@@ -85,7 +85,7 @@ async function earlierCluster(context: TestContext, protocol: 'raft' | 'paxos', 
     members[at] = await open(at, release);
     await work();
   };
-  return { earlier, members, machines, alarms, restart };
+  return { earlier, directory, members, machines, alarms, open, restart };
 }
 
 for (const protocol of ['raft', 'paxos'] as const) {
@@ -97,6 +97,33 @@ for (const protocol of ['raft', 'paxos'] as const) {
       for (const release of [present, earlier]) for (const at of [0, 1, 2]) await restart(at, release);
       assert.deepEqual(alarms, []);
     });
+
+  test(`${protocol}: a program with a private cache keeps its backups, and the first class ends the way back`, async (context) => {
+    const { earlier, directory, members, machines, open, restart } = await earlierCluster(
+      context,
+      protocol,
+      false,
+    );
+    const restoreFrom = join(directory, 'backup');
+    for (const at of [0, 1, 2]) await restart(at, present);
+    await members[0]!.backup(restoreFrom);
+
+    const save = ({ number }: Guest) => number;
+    const load = (number: number) => Object.assign(new Guest(), { number });
+    for (const at of [0, 1, 2]) {
+      Object.assign(machines[at]!, { valueClasses: { Guest: { type: Guest, save, load } } });
+      await restart(at, present);
+    }
+    await members[0]!.backup(restoreFrom);
+    const alone = { name: 'r', peers: { r: 'http://127.0.0.1:0' }, dataDirectory: join(directory, 'r') };
+    await assert.rejects(
+      earlier.replicate(hotel(false), { ...alone, restoreFrom }),
+      /format 4.*newer release/,
+    );
+    await members[2]!.close();
+    members[2] = await open(2, earlier);
+    assert.match(await members[2].failed, /from a newer release/);
+  });
 
   for (const odd of [0, 2])
     test(`${protocol}: a member of ${odd === 0 ? 'this' : 'the earlier'} release that differs is still found`, async (context) => {

@@ -22,7 +22,7 @@ export interface SavedRecord {
   readonly usesCodec?: boolean;
   readonly features?: readonly string[];
   readonly hasJsonValues?: boolean;
-  readonly rebuiltClasses?: readonly string[];
+  readonly hasHadOlderRelease?: boolean;
   readonly time?: number;
   readonly ids?: Map<string, PackedOutcome>;
   readonly comparison?: ComparisonRecord | undefined;
@@ -99,12 +99,14 @@ export class ClusterRecord {
   agreedVersion = 1;
   /** The log has a command of a `commandCodec`. Only rises. */
   usesCodec = false;
-  /** What all members that had started have announced at some time. Only grows, and is replaced when it does. */
+  /** What all members that had started have announced at some time. Only grows. */
   features: readonly string[] = [];
+  /** The names of the classes among them. It is replaced when it grows. */
+  usedClasses: readonly string[] = [];
   /** The cluster comes from a release that stored JSON, and its programs have not asked for exact values. */
   hasJsonValues = false;
-  /** Classes with private fields that `load` rebuilt from an earlier release's snapshot. They stay saved as that release saved them. */
-  rebuiltClasses: readonly string[] = [];
+  /** A release up to 0.11 has run in this cluster. Only rises. */
+  hasHadOlderRelease = false;
   /** The time of the last command. Only rises. */
   time = 0;
   /** A member has changed its address since the last save. Not durable. */
@@ -146,9 +148,15 @@ export class ClusterRecord {
     const gained = commonFeatures(this.started.map(announcedBy)).filter(
       (one) => !this.features.includes(one),
     );
-    if (gained.length > 0) this.features = [...this.features, ...gained].sort();
+    if (gained.length > 0) this.use([...this.features, ...gained].sort());
     this.hasJsonValues &&= !this.features.includes(EXACT_VALUES);
+    this.hasHadOlderRelease ||= this.hasOlderRelease;
     return failure;
+  }
+
+  private use(features: readonly string[]): void {
+    this.features = features;
+    this.usedClasses = after(CLASS, features);
   }
 
   /** Releases 0.9.1 to 0.11 change to exact values by themselves. */
@@ -187,7 +195,7 @@ export class ClusterRecord {
       usesCodec: this.usesCodec,
       features: this.features,
       hasJsonValues: this.hasJsonValues,
-      rebuiltClasses: this.rebuiltClasses,
+      hasHadOlderRelease: this.hasHadOlderRelease,
       time: this.time,
       ids: this.ids.outcomes,
       comparison: this.comparison.record,
@@ -203,9 +211,9 @@ export class ClusterRecord {
     this.origins.load();
     this.directory.load();
     this.usesCodec = saved.usesCodec ?? false;
-    this.features = saved.features ?? [];
+    this.use(saved.features ?? []);
     this.hasJsonValues = saved.hasJsonValues ?? false;
-    this.rebuiltClasses = saved.rebuiltClasses ?? [];
+    this.hasHadOlderRelease = saved.hasHadOlderRelease ?? true;
     this.isPastJson = saved.isPastJson ?? false;
     this.agreedVersion = saved.agreedVersion ?? 1;
     this.time = saved.time ?? 0;

@@ -6,12 +6,18 @@ import { membersModule } from '@synod/coordination/members/members-module.ts';
 import { decodeValue, encodeValue, readString, writeString } from '../values/encoding.ts';
 import type { CheckStep } from './comparison.ts';
 
-const KIND = { members: 1, value: 2, codec: 3, comparison: 4 } as const;
+/** `classes` is a value in a cluster that uses classes. Its own kind stops a release up to 0.11, which would take it for a command that throws. */
+const KIND = { members: 1, value: 2, codec: 3, comparison: 4, classes: 5 } as const;
+const COMMAND_KINDS = new Map<number, LoggedCommand['kind']>([
+  [KIND.value, 'value'],
+  [KIND.classes, 'classes'],
+  [KIND.codec, 'codec'],
+]);
 /** Earlier releases wrote commands as bare JSON, whose first byte is printable. */
 const FIRST_PRINTABLE = 0x20;
 
 export interface LoggedCommand {
-  readonly kind: 'value' | 'codec' | 'json';
+  readonly kind: 'value' | 'classes' | 'codec' | 'json';
   /** By the member that submitted it. */
   readonly time: number;
   readonly id: string | undefined;
@@ -53,18 +59,12 @@ export function decodeBody(bytes: Uint8Array): EntryBody {
   if (code >= FIRST_PRINTABLE) return { kind: 'json', time: 0, id: undefined, idsMax: 0, bytes };
   if (code === KIND.members) return { kind: 'members', command: membersModule.read(reader, reader.u8()) };
   if (code === KIND.comparison) return decodeValue(bytes.subarray(1)) as CheckStep;
-  if (code !== KIND.value && code !== KIND.codec)
-    throw new MalformedBytes('the log has an entry from a newer release of Synod');
+  const kind = COMMAND_KINDS.get(code);
+  if (kind === undefined) throw new MalformedBytes('the log has an entry from a newer release of Synod');
   const time = reader.varint();
   const idsMax = reader.varint();
   const id = idsMax === 0 ? undefined : readString(reader);
-  return {
-    kind: code === KIND.value ? 'value' : 'codec',
-    time,
-    id,
-    idsMax,
-    bytes: reader.raw(reader.remaining),
-  };
+  return { kind, time, id, idsMax, bytes: reader.raw(reader.remaining) };
 }
 
 /** The random numbers of a command. The incarnation has 32 bits that its member drew at random. */

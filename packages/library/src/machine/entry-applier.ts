@@ -160,10 +160,10 @@ export class EntryApplier {
 
   private decode({ kind, bytes }: Pick<LoggedCommand, 'kind' | 'bytes'>): unknown {
     const { machine, classes } = this.application;
-    if (kind === 'value') return decodeValue(bytes, classes);
-    return kind === 'json'
-      ? JSON.parse(asBuffer(bytes).toString())
-      : machine.commandCodec!.decode(new Uint8Array(bytes));
+    if (kind === 'json') return JSON.parse(asBuffer(bytes).toString());
+    return kind === 'codec'
+      ? machine.commandCodec!.decode(new Uint8Array(bytes))
+      : decodeValue(bytes, classes);
   }
 
   private applyPlanned(): Promise<void> | undefined {

@@ -4,7 +4,7 @@
  *   image   "SYNODM", u8 0, u8 version; the frames of the head, which is a value; the frames of the state; an empty frame
  *   frame   u32 length, u32 CRC-32 of the length, u32 CRC-32 of the content of all frames so far; then the content
  *
- * Versions 1 and 2 are eight hexadecimal digits of CRC-32C, a space, and JSON.
+ * Version 4 is version 3 in a cluster that uses classes. Versions 1 and 2 are eight hexadecimal digits of CRC-32C, a space, and JSON.
  */
 import { crc32 } from 'node:zlib';
 import { type Clock, crc32c, MalformedBytes } from '@synod/consensus';
@@ -34,14 +34,15 @@ export interface OpenedImage {
   finish(): Promise<void>;
 }
 
+const CLASSES_VERSION = 4;
 const VERSION = 3;
 const JSON_VERSION = 2;
 const MAGIC = Buffer.from('SYNODM\0');
 const FRAME_HEAD_BYTES = 12;
 const JSON_CHECKSUM_BYTES = 9;
 
-export async function* imageOf(...parts: Pieces[]): AsyncGenerator<Uint8Array> {
-  yield Buffer.concat([MAGIC, Uint8Array.of(VERSION)]);
+export async function* imageOf(hasClasses: boolean, ...parts: Pieces[]): AsyncGenerator<Uint8Array> {
+  yield Buffer.concat([MAGIC, Uint8Array.of(hasClasses ? CLASSES_VERSION : VERSION)]);
   const writer = new ImageFrameWriter();
   for (const part of parts) for await (const piece of part) if (piece.length > 0) yield writer.frame(piece);
   yield writer.frame(new Uint8Array(0));
@@ -72,7 +73,7 @@ export async function openImage(pieces: Pieces, clock: Clock): Promise<OpenedIma
     return openJsonImage(Buffer.concat([start, await reader.take(Number.POSITIVE_INFINITY)]));
   if (!start.subarray(0, -1).equals(MAGIC))
     throw new MalformedBytes('it is not the state of a replicated machine');
-  refuseNewer(start.at(-1)!, VERSION);
+  refuseNewer(start.at(-1)!, CLASSES_VERSION);
   const value = async (classes: ClassTable): Promise<unknown> => {
     const decoder = new ValueDecoder(classes);
     for await (const frame of reader) if (decoder.write(frame)) return decoder.value;

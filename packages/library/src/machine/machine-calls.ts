@@ -228,7 +228,10 @@ export class MachineCalls {
       if (id !== undefined || kind === 'codec') return false;
       bytes = state.values.asJson(bytes);
       kind = 'json';
-    } else if (kind === 'value') bytes = state.values.forSending(bytes);
+    } else if (kind === 'value') {
+      bytes = state.values.forSending(bytes);
+      if (state.record.usedClasses.length > 0) kind = 'classes';
+    }
     proposals.propose(
       encodeBody({ kind, time: talk.time, id, idsMax, bytes }),
       (failure, outcome) =>

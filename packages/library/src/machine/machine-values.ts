@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { toJson } from '@synod/sdk/argument-checks.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
-import { ClassTable, NO_CLASSES } from '../values/classes.ts';
+import { ClassTable, NO_CLASSES, needsCodec } from '../values/classes.ts';
 import { decodeValue, encodeValue } from '../values/encoding.ts';
 import { asJsonValue } from '../values/json-values.ts';
 import { copyResult, resultRules } from '../values/results.ts';
@@ -16,7 +16,9 @@ export class MachineValues {
   private readonly warn: (message: string) => void;
   private readonly commandRules: ValueRules;
   private readonly resultRules: ValueRules;
-  private cached = { features: undefined as unknown, rules: resultRules(NO_CLASSES) };
+  /** The result that is being copied has a part that only `structuredClone` knows. */
+  private hasBuiltIn = false;
+  private cached = { usedClasses: undefined as unknown, rules: resultRules(NO_CLASSES) };
 
   constructor(application: Application, record: ClusterRecord, warn: (message: string) => void) {
     const { classes } = application;
@@ -27,14 +29,14 @@ export class MachineValues {
       classes,
       onLoss: (loss) => {
         refuseOpaque(loss);
-        warn(`A command has ${loss.what}. Submit plain data, or give the class in \`valueClasses\`.`);
+        warn(`A command has ${loss.what}. ${this.remedyFor(loss)}`);
       },
     };
     this.resultRules = {
       ...resultRules(classes),
-      onLoss: ({ kind, what }) => {
-        if (kind !== 'changed')
-          warn(`A result has ${what}. Return plain data, or give the class in \`valueClasses\`.`);
+      onLoss: (loss) => {
+        if (loss.kind === 'builtIn' && classes.names.size === 0) this.hasBuiltIn = true;
+        else if (loss.kind !== 'changed') warn(`A result has ${loss.what}. ${this.remedyFor(loss)}`);
       },
     };
   }
@@ -51,22 +53,28 @@ export class MachineValues {
 
   /** With the classes that all members have. */
   get quietRules(): ValueRules {
-    const { features } = this.record;
-    if (this.cached.features !== features) {
-      const used = [...this.application.classes.byName].filter(([name]) => features.includes(CLASS + name));
-      this.cached = { features, rules: { classes: new ClassTable(used), onLoss: () => undefined } };
+    const { usedClasses } = this.record;
+    if (this.cached.usedClasses !== usedClasses) {
+      const used = [...this.application.classes.byName].filter(([name]) => usedClasses.includes(name));
+      this.cached = { usedClasses, rules: { classes: new ClassTable(used), onLoss: () => undefined } };
     }
     return this.cached.rules;
   }
 
   /** @param lost is told of a loss that no `load` can make up for */
   stateRules(lost: (why: InvalidError) => void = () => undefined): ValueRules {
+    // Private fields may be only a cache. A program that has run on an earlier release has lived without them, and must go on working.
+    const isSavedAsBefore = this.record.hasHadOlderRelease && this.application.classes.names.size === 0;
+    const told = new Set<unknown>();
     const onLoss = (loss: ValueLoss): void => {
+      if (told.has(loss.prototype ?? loss.what)) return;
+      told.add(loss.prototype ?? loss.what);
       const found = `The result of \`save\` has ${loss.what}`;
       const remedy = this.remedyFor(loss);
-      if (loss.kind === 'changed') this.warn(`${found}. ${remedy} Until then, \`load\` must rebuild it.`);
-      else if (this.record.rebuiltClasses.includes(loss.type))
-        this.warn(`${found}. \`load\` must rebuild them, or they are lost. ${remedy}`);
+      if (loss.kind === 'changed' || loss.kind === 'builtIn')
+        this.warn(`${found}. So \`load\` must rebuild it. For later snapshots: ${remedy}`);
+      else if (isSavedAsBefore)
+        this.warn(`${found}. Unless \`load\` can rebuild that, the next snapshot loses data. ${remedy}`);
       else {
         this.warn(
           `${found}. So the state is not saved: the log grows, and there are no snapshots or backups. ${remedy}`,
@@ -97,7 +105,7 @@ export class MachineValues {
     const command = decodeValue(bytes, classes);
     const onLoss = (loss: ValueLoss): void => {
       const found = `A command has ${loss.what}`;
-      if (loss.kind !== 'changed') throw new InvalidError(found, `Nothing was sent. ${this.remedyFor(loss)}`);
+      if (loss.kind === 'private') throw new InvalidError(found, `Nothing was sent. ${this.remedyFor(loss)}`);
       this.warn(`${found}. ${this.remedyFor(loss)}`);
     };
     const understood = encodeValue(command, { classes: used, onLoss });
@@ -128,18 +136,26 @@ export class MachineValues {
   }
 
   answerOf(value: unknown): unknown {
-    return copyResult(value, this.resultRules);
+    this.hasBuiltIn = false;
+    const copy = copyResult(value, this.resultRules);
+    try {
+      return this.hasBuiltIn ? structuredClone(value) : copy;
+    } catch {
+      return copy;
+    }
   }
 
-  private remedyFor({ kind, type }: ValueLoss): string {
-    if (kind === 'opaque' || type === 'function' || type === 'symbol')
+  private remedyFor({ kind, prototype }: ValueLoss): string {
+    if (prototype === undefined || kind === 'opaque' || kind === 'builtIn')
       return 'Use only data, or classes that `valueClasses` can store.';
-    const isWaiting = [...this.application.classes.byName].some(
-      ([name, rules]) =>
-        (rules.type.prototype as object).constructor.name === type &&
-        !this.quietRules.classes.byName.has(name),
-    );
-    if (isWaiting) return 'Give all members that class in `valueClasses`, and finish the upgrade.';
-    return `Give the machine \`valueClasses: { ${type}${kind === 'private' ? `: { type: ${type}, save, load }` : ''} }\`.`;
+    const { classes } = this.application;
+    const type = prototype.constructor?.name;
+    const lacking = this.record.usedClasses.filter((name) => !classes.byName.has(name));
+    if (lacking.length > 0)
+      return `This machine lacks ${lacking.join(', ')}, which the cluster uses. List ${type} in \`valueClasses\`, under its old key if it was renamed.`;
+    if (classes.names.has(prototype))
+      return 'Give all members that class in `valueClasses`, and finish the upgrade.';
+    const isByFields = !needsCodec(prototype) && !('toJSON' in prototype);
+    return `Give the machine \`valueClasses: { ${type}${isByFields ? '' : `: { type: ${type}, save, load }`} }\`.`;
   }
 }

@@ -36,6 +36,8 @@ const REMEDY = 'Give the machine a `stateDigest` that returns only what is equal
 export class StateDigests {
   /** Where the digest has differed. The member gives no answers until a later digest decides. */
   suspicion: StateDifference | undefined;
+  /** The difference may come from an untested `load`. So the member fetches the state instead of stopping, and tests that `load`. */
+  isDoubtOfLoad = false;
   private readonly application: Application;
   private readonly record: ClusterRecord;
   private readonly rules: () => ValueRules;
@@ -43,8 +45,8 @@ export class StateDigests {
   /** A command or a member's start came after the last digest. */
   private isOld = true;
   private last = { endedMs: 0, tookMs: 0 };
-  /** The last `load` has kept the digest, or the majority has had the same digest since. */
-  private isLoadProven = true;
+  /** Whether it has kept the digest. It counts as exact once the majority has had the same digest. */
+  private lastLoad: 'exact' | 'changing' | 'untested' = 'exact';
   /** The digest has proved stable since the suspicion arose. */
   private isTested = false;
   /** Only rises. */
@@ -82,27 +84,26 @@ export class StateDigests {
     const digest = this.isUnstable ? UNKNOWN : await this.present();
     // The program is told early of what cannot be saved.
     if (!application.isDigestWhole && application.onDisk === undefined && index < YOUNG_STATE_ENTRIES)
-      await this.inspect(this.rules());
+      await this.finish(new Digester(await application.save(), this.rules()));
     this.isOld = false;
     this.last = { endedMs: ports.clock.nowMs(), tookMs: ports.clock.nowMs() - startedMs };
     return this.record.hasOlderRelease ? { digest } : { digest: UNKNOWN, graphDigest: digest };
   }
 
-  /** Walks what `save` returns, so that the rules hear of each loss. */
-  async inspect(rules: ValueRules): Promise<void> {
-    await this.finish(new Digester(await this.application.save(), rules));
-  }
-
-  /** Calls `load`, and notes whether that keeps the digest. A start does not wait for this test of a large state. */
+  /** Calls `load`, and notes whether that keeps the digest. A large state is tested only if it replaces one that had a difference. */
   async load(saved: unknown): Promise<void> {
     const { application } = this;
     const rules = { classes: application.classes, onLoss: () => undefined };
-    const digestOf = (value: unknown) => this.finish(new Digester(value, rules), LOAD_TEST_PIECES_MAX);
-    const before = application.isDigestWhole ? await digestOf(saved) : UNKNOWN;
+    const piecesMax = this.isDoubtOfLoad ? Number.POSITIVE_INFINITY : LOAD_TEST_PIECES_MAX;
+    const before = application.isDigestWhole && (await this.finish(new Digester(saved, rules), piecesMax));
     await application.load(saved);
-    this.isLoadProven =
-      !application.isDigestWhole ||
-      (before !== UNKNOWN && before === (await digestOf(await application.save())));
+    this.isDoubtOfLoad = false;
+    if (before === false) this.lastLoad = 'exact';
+    else if (before === UNKNOWN) this.lastLoad = 'untested';
+    else {
+      const after = await this.finish(new Digester(await application.save(), rules));
+      this.lastLoad = before === after ? 'exact' : 'changing';
+    }
   }
 
   /** @returns the difference, if this member must stop answering */
@@ -110,7 +111,7 @@ export class StateDigests {
     if (match === 'untaken') return undefined;
     if (isLive) this.countSplits(match === 'split', index);
     if (match === 'different') return await this.suspect(index, isLive);
-    this.isLoadProven ||= match === 'equal';
+    if (match === 'equal') this.lastLoad = 'exact';
     if (!isLive) return undefined;
     if (this.suspicion !== undefined && !this.isTested) this.ports.deviationAccepted(this.suspicion);
     this.forget();
@@ -123,9 +124,12 @@ export class StateDigests {
   }
 
   private async suspect(index: number, isLive: boolean): Promise<StateDifference | undefined> {
-    if (isLive && this.isTested) return this.suspicion;
+    if (isLive && this.isTested) {
+      this.isDoubtOfLoad = this.lastLoad === 'untested';
+      return this.suspicion;
+    }
     this.suspicion ??= { index, what: 'state' };
-    if (!this.isLoadProven)
+    if (this.lastLoad === 'changing')
       this.distrust(index, '`load` and `save` may not give back the state that was saved');
     else if (isLive && !(await this.isStable()))
       this.distrust(index, 'it changes without a command, as a time stamp does');

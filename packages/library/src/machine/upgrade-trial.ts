@@ -231,7 +231,7 @@ export class UpgradeTrial {
     if (lacking.length === 0) return unfinished(`the upgrade waits for ${silent.join(', ')}`);
     return new InvalidError(
       `The upgrade cannot be finished, because the new program is missing at ${lacking.join(', ')}`,
-      'Start it there, or remove those members.',
+      'Start it there, or remove those members. If one runs it and cannot catch up, open it without `upgradeTrialMs`.',
     );
   }
 }

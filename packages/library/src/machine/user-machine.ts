@@ -339,14 +339,6 @@ export class UserMachine implements AsyncStateMachine {
       await digests.load(this.values.forLoad(saved, head.hasJsonValues));
     }
     record.load(head);
-    if (application.onDisk !== undefined || head.index === 0 || head.rebuiltClasses !== undefined) return;
-    // An earlier release wrote this state without private fields, and the program has lived with that.
-    const rebuilt = new Set<string>();
-    await digests.inspect({
-      classes: application.classes,
-      onLoss: ({ kind, type }) => kind !== 'changed' && rebuilt.add(type),
-    });
-    record.rebuiltClasses = [...rebuilt];
   }
 
   private async replace(image: OpenedImage): Promise<void> {
@@ -418,10 +410,11 @@ export class UserMachine implements AsyncStateMachine {
     const { application, record, appliedIndex: index, pauseClock: clock } = this;
     const head: ImageHead = { ...record.save(), index, isOnDisk: application.onDisk !== undefined };
     const headPieces = await piecesOfValue(head, clock);
+    const hasClasses = record.usedClasses.length > 0;
     const image = { index, isJson: false, end: async () => undefined };
     if (head.isOnDisk) {
       const stream = withStream ? await application.snapshot() : { pieces: [] };
-      return { ...image, ...stream, pieces: imageOf(headPieces, stream.pieces) };
+      return { ...image, ...stream, pieces: imageOf(hasClasses, headPieces, stream.pieces) };
     }
     const saved = await application.save();
     try {
@@ -430,7 +423,7 @@ export class UserMachine implements AsyncStateMachine {
     } catch {
       // The older members cannot hold this state either. The upgrade is their way out.
     }
-    return { ...image, pieces: imageOf(headPieces, await piecesOfValue(saved, clock, rules)) };
+    return { ...image, pieces: imageOf(hasClasses, headPieces, await piecesOfValue(saved, clock, rules)) };
   }
 
   private async wait(milliseconds: number): Promise<void> {

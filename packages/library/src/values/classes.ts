@@ -31,16 +31,23 @@ export interface CyclicClassCodec<Instance = never, Saved = never> {
 /** By the name that is stored with each instance. */
 export type ValueClasses = Readonly<Record<string, ValueClass | ClassCodec | CyclicClassCodec>>;
 
-export type ClassRules = ClassCodec<object, unknown> | CyclicClassCodec<object, unknown>;
+export type ClassRules = (ClassCodec<object, unknown> | CyclicClassCodec<object, unknown>) & {
+  readonly isByFields?: true;
+};
 
 export class ClassTable {
   readonly byName: ReadonlyMap<string, ClassRules>;
   /** By prototype. */
   readonly names: ReadonlyMap<unknown, string>;
+  /** The prototypes of the classes without a codec. */
+  readonly byFields: ReadonlySet<unknown>;
 
   constructor(classes: Iterable<readonly [string, ClassRules]> = []) {
     this.byName = new Map(classes);
     this.names = new Map([...this.byName].map(([name, { type }]) => [type.prototype, name]));
+    this.byFields = new Set(
+      [...this.byName.values()].filter(({ isByFields }) => isByFields).map(({ type }) => type.prototype),
+    );
   }
 }
 
@@ -66,9 +73,13 @@ function rulesOf(name: string, given: ValueClasses[string]): ClassRules {
 
 const WITH_SLOTS = [Map, Set, Array, Date, RegExp, Uint8Array];
 
+export function needsCodec(prototype: object): boolean {
+  return hasPrivateState(prototype) || WITH_SLOTS.some((base) => prototype instanceof base);
+}
+
 function byFields(name: string, type: ValueClass): ClassRules {
   const prototype = type.prototype as object;
-  if (hasPrivateState(prototype) || WITH_SLOTS.some((base) => prototype instanceof base))
+  if (needsCodec(prototype))
     throw new InvalidError(
       `\`valueClasses.${name}\` has private fields, or extends a built-in class`,
       `Say how it is stored: ${name}: { type: ${name}, save, load }.`,
@@ -76,6 +87,7 @@ function byFields(name: string, type: ValueClass): ClassRules {
   const isError = prototype instanceof Error;
   return {
     type,
+    isByFields: true,
     save: (instance) => (isError ? { ...instance, message: (instance as Error).message } : { ...instance }),
     create: () => (isError ? Object.setPrototypeOf(new Error(), prototype) : Object.create(prototype)),
     fill(instance, saved) {
@@ -112,6 +124,6 @@ function usesPrivateField(source: string): boolean {
   const ignored = new Set(Array.from(stateless, ([, field, method]) => field ?? method));
   return (
     Array.from(source.matchAll(/[\w$)\]]\??\.(#[\w$]+)/g)).some(([, name]) => !ignored.has(name)) ||
-    /\b_+(classPrivateField(Set|InitSpec)|privateSet)\w*\(this,/.test(source)
+    /\b_+(classPrivateField(Get|Set|InitSpec)|privateAdd)\w*\(this,(?!\s*[\w$]*_instances\b)/.test(source)
   );
 }

@@ -16,7 +16,7 @@ import {
   sizeOfLeaf,
   takePart,
 } from './fingerprint.ts';
-import { isObject, ObjectNumbers, shapeOf, type ValueRules } from './shapes.ts';
+import { comparedShapeOf, isObject, ObjectNumbers, type ValueRules } from './shapes.ts';
 
 /** A change goes unnoticed only if it leaves the same surroundings of this depth, as within a long run of equal links in a ring. */
 const ROUNDS = 8;
@@ -99,7 +99,7 @@ export class Digester {
 
   /** @returns its number, unless its parts must be visited first */
   private enter(label: number, value: object): number | undefined {
-    const shape = shapeOf(value, this.rules);
+    const shape = comparedShapeOf(value, this.rules);
     const number = this.numbers.add(value);
     const sum = hashOfShape(shape);
     this.hashes.push(sum);

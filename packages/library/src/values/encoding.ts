@@ -119,9 +119,8 @@ export class ValueEncoder {
 
   private writeReference(writer: ByteWriter, value: object, number: number): void {
     if (this.unmade?.has(value)) {
-      const type = value.constructor.name;
-      const what = `an instance of ${type} in a cycle, which needs \`create\` and \`fill\` in the place of \`load\``;
-      this.rules.onLoss({ kind: 'opaque', type, what });
+      const what = `an instance of ${value.constructor.name} in a cycle, which needs \`create\` and \`fill\` in the place of \`load\``;
+      this.rules.onLoss({ kind: 'opaque', what });
       writer.u8(TAG.null);
     } else {
       writer.u8(TAG.reference);
@@ -139,8 +138,8 @@ function writePrimitive(writer: ByteWriter, value: unknown, rules: ValueRules): 
     writer.u8(TAG.bigint);
     writer.latin1(String(value));
   } else {
-    const type = typeof value;
-    if (value !== null) rules.onLoss({ kind: 'changed', type, what: `a ${type}, which comes back as null` });
+    if (value !== null)
+      rules.onLoss({ kind: 'changed', what: `a ${typeof value}, which comes back as null` });
     writer.u8(TAG.null);
   }
 }

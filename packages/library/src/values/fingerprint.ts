@@ -6,10 +6,10 @@
  */
 import { crc32 } from 'node:zlib';
 import {
+  comparedShapeOf,
   isObject,
   ObjectNumbers,
   PLAIN_DATA,
-  shapeOf,
   TAG,
   type ValueRules,
   type ValueShape,
@@ -109,7 +109,7 @@ export class Fingerprinter {
   private enter(path: number, value: object): number {
     const known = this.numbers.get(value);
     const number = known ?? this.numbers.add(value);
-    const shape = shapeOf(value, this.rules);
+    const shape = comparedShapeOf(value, this.rules);
     const bytes =
       ITEM_BYTES + (shape.kind === 'container' ? ITEM_BYTES * shape.items.length : sizeOfLeaf(shape));
     this.spareBytes += known === undefined ? REPETITION_FACTOR * bytes : -bytes;

@@ -48,10 +48,13 @@ export type ValueShape =
 
 /** A part that will not come back as it went in. It is treated as JSON treats it, which earlier releases used. */
 export interface ValueLoss {
-  /** `changed`: the reader can rebuild it. `private`: it has fields that nobody can read. `opaque`: none of it can be stored. */
-  readonly kind: 'changed' | 'private' | 'opaque';
-  /** The name of its class or type. */
-  readonly type: string;
+  /**
+   * `changed`: the reader can rebuild it. `private`: it has fields that nobody can read. `builtIn`: it is the platform's, as a Blob is.
+   * `opaque`: none of it can be stored.
+   */
+  readonly kind: 'changed' | 'private' | 'builtIn' | 'opaque';
+  /** If it is an instance of a class. */
+  readonly prototype?: object;
   /** Continues "The value has". */
   readonly what: string;
 }
@@ -72,6 +75,10 @@ export function refuseOpaque({ kind, what }: ValueLoss): void {
 export const PLAIN_DATA: ValueRules = { classes: NO_CLASSES, onLoss: refuseOpaque };
 
 const OPAQUE: ReadonlySet<string> = new Set(['Promise', 'WeakMap', 'WeakSet', 'WeakRef']);
+/** The encoding lacks these, and `structuredClone` has them. */
+const CLONEABLE: ReadonlySet<string> = new Set(
+  'BigInt Blob Boolean CryptoKey DOMException File KeyObject Number SharedArrayBuffer String'.split(' '),
+);
 
 export function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null;
@@ -93,7 +100,7 @@ export function shapeOf(value: object, rules: ValueRules): ValueShape {
   const builtIn = builtInOf(tag, value, rules);
   if (builtIn !== undefined) return builtIn;
   const type: string = prototype?.constructor?.name ?? 'Object';
-  const lose = (kind: ValueLoss['kind'], what: string): void => rules.onLoss({ kind, type, what });
+  const lose = (kind: ValueLoss['kind'], what: string): void => rules.onLoss({ kind, prototype, what });
   const collection = collectionOf(tag, value);
   const keepsFields = rules.isResult && (collection !== undefined || Object.keys(value).length > 0);
   const by: unknown = typeof toJSON === 'function' && !keepsFields ? toJSON.call(value) : value;
@@ -102,11 +109,19 @@ export function shapeOf(value: object, rules: ValueRules): ValueShape {
     return isObject(by) ? shapeOf(by, rules) : { kind: 'primitive', value: by };
   }
   if (OPAQUE.has(tag)) lose('opaque', `a ${tag}, which cannot be stored`);
+  else if (CLONEABLE.has(tag)) lose('builtIn', `a ${tag}, which comes back empty`);
   else if (hasPrivateState(prototype))
     lose('private', `an instance of ${type}, whose private fields cannot be stored`);
   else if (type !== (collection === undefined ? 'Object' : tag))
     lose('changed', `an instance of ${type}, which comes back without its class`);
   return collection ?? withFields(prototype === null ? TAG.objectWithoutPrototype : TAG.object, value, rules);
+}
+
+/** An instance counts as its fields, because a snapshot from before its class was in use has only those. */
+export function comparedShapeOf(value: object, rules: ValueRules): ValueShape {
+  return rules.classes.byFields.has(Object.getPrototypeOf(value))
+    ? withFields(TAG.object, value, rules)
+    : shapeOf(value, rules);
 }
 
 function builtInOf(tag: string, value: object, rules: ValueRules): ValueShape | undefined {
@@ -138,7 +153,7 @@ function withFields(
   for (const key of Object.keys(value)) {
     const field = (value as Record<string, unknown>)[key];
     if (typeof field === 'function' || typeof field === 'symbol')
-      rules.onLoss({ kind: 'changed', type: typeof field, what: `a ${typeof field}, which is left out` });
+      rules.onLoss({ kind: 'changed', what: `a ${typeof field}, which is left out` });
     else items.push(key, field);
   }
   return { kind: 'container', tag, items };
