@@ -5,7 +5,7 @@ import { describe, test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
 import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
 import { transformSync } from 'esbuild';
-import { type MachineSettings, replicate } from '../src/replicate.ts';
+import { type MachineSettings, replicate, type ValueClasses } from '../src/replicate.ts';
 import { simulateMachine } from '../src/simulation/testing.ts';
 import { classTableOf, hasPrivateState } from '../src/values/classes.ts';
 import { Digester } from '../src/values/digest.ts';
@@ -146,6 +146,19 @@ test('an instance of a listed class compares like the plain object that an earli
     assert.equal(hashOf(new Point()), hashOf({ x: 1 }));
     assert.notEqual(hashOf(new Point()), hashOf({ x: 2 }));
   }
+});
+
+test('a member that lists a class under another key gives no state without that class', async (context) => {
+  class Bug {}
+  const tracker = (listed: ValueClasses) => {
+    const bugs: Bug[] = [];
+    return { ...bank({ valueClasses: listed }), apply: () => bugs.push(new Bug()), save: () => bugs };
+  };
+  const { members, options, reopen } = await clusterOf(context, 'raft', [tracker({ Bug }), tracker({ Bug })]);
+  for (const member of members) await member.submit(1);
+  const renamed = await reopen(0, tracker({ Defect: Bug }));
+  await renamed.submit(1);
+  await assert.rejects(renamed.backup(`${options[0]!.dataDirectory}.backup`), /uses the key Bug, which/);
 });
 
 test('private fields are found in compiled classes too, and private methods are no state', () => {

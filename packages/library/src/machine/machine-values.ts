@@ -71,9 +71,11 @@ export class MachineValues {
       told.add(loss.prototype ?? loss.what);
       const found = `The result of \`save\` has ${loss.what}`;
       const remedy = this.remedyFor(loss);
-      if (loss.kind === 'changed' || loss.kind === 'builtIn')
+      // The other members' `load` counts on getting instances.
+      const isExpected = this.lackingKeysOf(loss.prototype).length > 0;
+      if (!isExpected && (loss.kind === 'changed' || loss.kind === 'builtIn'))
         this.warn(`${found}. So \`load\` must rebuild it. For later snapshots: ${remedy}`);
-      else if (isSavedAsBefore)
+      else if (!isExpected && isSavedAsBefore)
         this.warn(`${found}. Unless \`load\` can rebuild that, the next snapshot loses data. ${remedy}`);
       else {
         this.warn(
@@ -150,12 +152,20 @@ export class MachineValues {
       return 'Use only data, or classes that `valueClasses` can store.';
     const { classes } = this.application;
     const type = prototype.constructor?.name;
-    const lacking = this.record.usedClasses.filter((name) => !classes.byName.has(name));
-    if (lacking.length > 0)
-      return `This machine lacks ${lacking.join(', ')}, which the cluster uses. List ${type} in \`valueClasses\`, under its old key if it was renamed.`;
+    const keys = this.lackingKeysOf(prototype);
+    if (keys.length > 0)
+      return `The cluster uses the key ${keys.join(' or ')}, which this machine lacks. List the class under that key in \`valueClasses\`.`;
     if (classes.names.has(prototype))
       return 'Give all members that class in `valueClasses`, and finish the upgrade.';
     const isByFields = !needsCodec(prototype) && !('toJSON' in prototype);
     return `Give the machine \`valueClasses: { ${type}${isByFields ? '' : `: { type: ${type}, save, load }`} }\`.`;
+  }
+
+  /** The keys under which the other members may have this class. */
+  private lackingKeysOf(prototype: object | undefined): string[] {
+    const { byName, names } = this.application.classes;
+    return this.record.usedClasses.filter(
+      (key) => !byName.has(key) && (names.has(prototype) || key === prototype?.constructor?.name),
+    );
   }
 }
