@@ -65,7 +65,8 @@ const READ_FAILURES: Readonly<Record<ReadBarrierFailure, string>> = {
 export class MachineCalls {
   /** The log was known to be committed up to here at the start. Stale reads wait until it is applied. */
   readonly replayIndex: number;
-  private readonly replay = Promise.withResolvers<void>();
+  /** Only while stale reads wait. */
+  private replay: PromiseWithResolvers<void> | undefined;
   private readonly parts: MachineCallsParts;
   private unsent: Submission[] = [];
   private held: HeldAnswer[] = [];
@@ -168,7 +169,10 @@ export class MachineCalls {
     if (this.ended !== undefined) return;
     const { state, talk, isIntroduced } = this.parts;
     this.isOpen = isIntroduced() && this.doubt === undefined;
-    if (!this.isReplaying) this.replay.resolve();
+    if (this.replay !== undefined && !this.isReplaying) {
+      this.replay.resolve();
+      this.replay = undefined;
+    }
     if (this.unsent.length > 0) this.unsent = this.unsent.filter((submission) => !this.hasLeft(submission));
     if (this.held.length > 0) this.held = this.held.filter((answer) => !this.tryRelease(answer));
     const deviates = state.applier.deviation !== undefined;
@@ -177,7 +181,7 @@ export class MachineCalls {
 
   end(why: string): void {
     this.ended ??= why;
-    this.replay.resolve();
+    this.replay?.resolve();
     for (const { reject } of this.unsent.splice(0)) reject(unsent(`the member ${why}`));
     for (const { release } of this.held.splice(0)) release(`the member ${why}`);
   }
@@ -288,7 +292,11 @@ export class MachineCalls {
     const { replica, state } = this.parts;
     const { pauseSteps } = state;
     this.refuseIfEnded();
-    if (isStale) return this.isReplaying ? await this.replay.promise : replica.hurry();
+    if (isStale && this.isReplaying) {
+      this.replay ??= Promise.withResolvers();
+      return await this.replay.promise;
+    }
+    if (isStale) return replica.hurry();
     const failure = await new Promise<ReadBarrierFailure | undefined>((done) => replica.read(done));
     this.refuseIfEnded();
     if (failure === 'timeout' && state.pauseSteps > pauseSteps) await this.catchUp(false);
