@@ -76,7 +76,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
     cluster.start(cluster.laggard);
     cluster.tick(50);
     assert(leastFreeBytes >= 128 * KIB, `${leastFreeBytes} bytes were left`);
-    cluster.assertSendersGoOn(/no room.*Free space/);
+    cluster.assertSendersGoOn(/no room.*Free more space/);
     cluster.leaveRoom(Number.POSITIVE_INFINITY);
     cluster.assertCatchesUp();
   });

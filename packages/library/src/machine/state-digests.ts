@@ -45,7 +45,7 @@ export class StateDigests {
   /** A command or a member's start came after the last digest. */
   private isOld = true;
   private last = { endedMs: 0, tookMs: 0 };
-  /** Whether it has kept the digest. It counts as exact once the majority has had the same digest. */
+  /** Whether the last `load` has kept the digest. It counts as exact once the majority has had the same digest. */
   private lastLoad: 'exact' | 'changing' | 'untested' = 'exact';
   /** The digest has proved stable since the suspicion arose. */
   private isTested = false;

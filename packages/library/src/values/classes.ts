@@ -124,6 +124,8 @@ function usesPrivateField(source: string): boolean {
   const ignored = new Set(Array.from(stateless, ([, field, method]) => field ?? method));
   return (
     Array.from(source.matchAll(/[\w$)\]]\??\.(#[\w$]+)/g)).some(([, name]) => !ignored.has(name)) ||
-    /\b_+(classPrivateField(Get|Set|InitSpec)|privateAdd)\w*\(this,(?!\s*[\w$]*_instances\b)/.test(source)
+    /\b_+(classPrivateField(Get|Set|InitSpec)|private(Add|Get|Set))\w*\(this,(?!\s*[\w$]*_instances\b)/.test(
+      source,
+    )
   );
 }
