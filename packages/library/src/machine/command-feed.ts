@@ -28,7 +28,7 @@ export type FeedEvent<Command, Result> =
 type AnyEvent = FeedEvent<unknown, unknown>;
 type ResetCause = Extract<AnyEvent, { kind: 'reset' }>['cause'];
 
-/** All readers share one list of events. What the slowest has read is garbage. */
+/** All readers share one list of events. An event is freed once every reader has passed it. */
 interface QueuedEvent {
   /** The size of all events up to this one. */
   readonly endBytes: number;
@@ -51,7 +51,7 @@ class FeedReader implements AsyncIterableIterator<AnyEvent> {
     this.left = left;
   }
 
-  /** An event has been added after this one. */
+  /** A new event follows `before`. */
   grew(before: QueuedEvent): void {
     if (before.endBytes - this.position!.endBytes > FEED_BYTES_MAX) {
       this.position = before;

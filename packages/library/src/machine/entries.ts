@@ -6,7 +6,7 @@ import { membersModule } from '@synod/coordination/members/members-module.ts';
 import { decodeValue, encodeValue, readString, writeString } from '../values/encoding.ts';
 import type { CheckStep } from './comparison.ts';
 
-/** `classes` is a value in a cluster that uses classes. Its own kind stops a release up to 0.11, which would take it for a command that throws. */
+/** A cluster that uses classes writes `classes` instead of `value`. Releases up to 0.11 stop there. As a `value`, they would drop the command. */
 const KIND = { members: 1, value: 2, codec: 3, comparison: 4, classes: 5 } as const;
 const COMMAND_KINDS = new Map<number, LoggedCommand['kind']>([
   [KIND.value, 'value'],

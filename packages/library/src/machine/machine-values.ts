@@ -71,11 +71,11 @@ export class MachineValues {
       told.add(loss.prototype ?? loss.what);
       const found = `The result of \`save\` has ${loss.what}`;
       const remedy = this.remedyFor(loss);
-      // The other members' `load` counts on getting instances.
-      const isExpected = this.lackingKeysOf(loss.prototype).length > 0;
-      if (!isExpected && (loss.kind === 'changed' || loss.kind === 'builtIn'))
+      // The other members list this class, so their `load` expects instances.
+      const isListedElsewhere = this.lackingKeysOf(loss.prototype).length > 0;
+      if (!isListedElsewhere && (loss.kind === 'changed' || loss.kind === 'builtIn'))
         this.warn(`${found}. So \`load\` must rebuild it. For later snapshots: ${remedy}`);
-      else if (!isExpected && isSavedAsBefore)
+      else if (!isListedElsewhere && isSavedAsBefore)
         this.warn(`${found}. Unless \`load\` can rebuild that, the next snapshot loses data. ${remedy}`);
       else {
         this.warn(

@@ -90,7 +90,7 @@ export class StateDigests {
     return this.record.hasOlderRelease ? { digest } : { digest: UNKNOWN, graphDigest: digest };
   }
 
-  /** Calls `load`, and notes whether that keeps the digest. A large state is tested only if it replaces one that had a difference. */
+  /** Calls `load`, and notes whether that keeps the digest. A large state is tested only after `isDoubtOfLoad`. */
   async load(saved: unknown): Promise<void> {
     const { application } = this;
     const rules = { classes: application.classes, onLoss: () => undefined };
