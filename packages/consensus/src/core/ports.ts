@@ -129,7 +129,7 @@ export interface StateMachine {
   waitsForStore?(go: () => void): boolean;
   /** Makes everything applied so far durable in the backend, without blocking. Never persists part of an entry. */
   persist(done: (error: Error | undefined) => void): void;
-  /** The free disk that `persist` needs, if it writes the whole state anew. Default: 0. */
+  /** The free disk that a call of `persist` needs now, if it writes the whole state anew. Default: 0. */
   readonly persistBytes?: number;
   /**
    * A consistent image of the current state, unaffected by later changes. Not called while an entry is partly applied.

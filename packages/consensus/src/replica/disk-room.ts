@@ -9,6 +9,8 @@ interface DiskRoomParts {
 }
 
 export class DiskRoom {
+  /** For the persist that runs or is about to. */
+  private reservedBytes = 0;
   private readonly parts: DiskRoomParts;
   private readonly journal: Pick<Journal, 'growthBytes'>;
 
@@ -17,15 +19,27 @@ export class DiskRoom {
     this.journal = journal;
   }
 
+  /** Whether the journal and a persist together may not fit. */
   get isShort(): boolean {
-    return this.freeBytes < this.neededBytes;
+    return this.freeBytes < this.journal.growthBytes + this.persistBytes;
+  }
+
+  /** Keeps snapshot files out of the room of one persist, until `release`. @returns whether they must first leave it */
+  reserve(): boolean {
+    this.reservedBytes = this.persistBytes;
+    return this.reservedBytes > 0 && this.isShort;
+  }
+
+  release(): void {
+    this.reservedBytes = 0;
   }
 
   /** Why a snapshot's file may not have `sizeBytes`, or undefined. `unwrittenBytes` of them are not on the disk yet. */
   refusal(path: string, sizeBytes: number, unwrittenBytes = 0): DiskError | undefined {
     const leftBytes = this.freeBytes - unwrittenBytes;
-    if (sizeBytes <= leftBytes * SNAPSHOT_HARMLESS_SHARE || leftBytes >= this.neededBytes) return undefined;
-    const detail = `at ${mebibytes(sizeBytes)}, it leaves less than the ${mebibytes(this.neededBytes)} that the journal and the state need`;
+    const neededBytes = this.journal.growthBytes + this.reservedBytes;
+    if (sizeBytes <= leftBytes * SNAPSHOT_HARMLESS_SHARE || leftBytes >= neededBytes) return undefined;
+    const detail = `at ${mebibytes(sizeBytes)}, it leaves less than the ${mebibytes(neededBytes)} that the journal and the state need`;
     return { kind: 'full', path, detail };
   }
 
@@ -33,8 +47,8 @@ export class DiskRoom {
     return this.parts.disk.freeBytes?.() ?? Number.POSITIVE_INFINITY;
   }
 
-  private get neededBytes(): number {
-    return this.journal.growthBytes + (this.parts.machine.persistBytes ?? 0);
+  private get persistBytes(): number {
+    return this.parts.machine.persistBytes ?? 0;
   }
 }
 

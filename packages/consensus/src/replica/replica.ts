@@ -162,9 +162,8 @@ export class Replica implements ReplicaApi {
       machine: options.machine,
       options: { ...TRIMMING_DEFAULTS, ...options.trimming },
       appliedIndex: () => this.appliedIndex,
-      neededAfter: () => this.snapshots.neededAfter,
-      keepsFile: () => this.snapshots.keepsFile,
-      isDiskShort: () => room.isShort,
+      snapshots: this.snapshots,
+      room,
       trimmed: (index) => this.trimmed(index),
       failed: (reason) => this.fatal(reason),
     });

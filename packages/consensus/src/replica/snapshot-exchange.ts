@@ -49,6 +49,7 @@ export class SnapshotExchange {
   private readonly receiver: SnapshotReceiver;
   /** Paths that are being removed. */
   private readonly removing = new Set<string>();
+  private afterRemovals: (() => void) | undefined;
   private stopped = false;
 
   constructor(ports: SnapshotExchangePorts) {
@@ -164,6 +165,17 @@ export class SnapshotExchange {
 
   tick(): void {
     this.sender.tick();
+    if (this.removing.size > 0 || this.sender.isDiscarding) return;
+    const done = this.afterRemovals;
+    this.afterRemovals = undefined;
+    done?.();
+  }
+
+  /** Removes the files that take the room of a persist. No restore may be running. */
+  makeRoom(done: () => void): void {
+    this.sender.keepRoom();
+    this.removeStale(this.ports.machine.appliedIndex);
+    this.afterRemovals = done;
   }
 
   /** The state can be captured now. */
@@ -198,14 +210,13 @@ export class SnapshotExchange {
    * Removes files that neither a transfer nor a restart needs. Files above the durable state stay, because a restore in
    * progress or the next start may read them (pitfall 27).
    */
-  removeStale(): void {
+  removeStale(upTo = this.ports.machine.durableIndex): void {
     if (this.stopped) return;
-    const { disk, machine, group } = this.ports;
+    const { disk, group } = this.ports;
     try {
       for (const name of disk.list(SNAPSHOT_DIRECTORY)) {
         const index = snapshotNameIndex(name, group);
-        if (index !== undefined && index <= machine.durableIndex)
-          this.remove(`${SNAPSHOT_DIRECTORY}/${name}`);
+        if (index !== undefined && index <= upTo) this.remove(`${SNAPSHOT_DIRECTORY}/${name}`);
       }
     } catch (error) {
       if (!(error instanceof DiskFailure)) throw error;

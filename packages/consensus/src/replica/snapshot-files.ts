@@ -173,6 +173,7 @@ export class SnapshotProduction {
   readonly path: string;
   /** What may be read there. 0 from its rename on. */
   readableBytes = 0;
+  ended = false;
   onGrowth: ((isWhole: boolean) => void) | undefined;
   private readonly ports: SealPorts & { readonly clock: Clock };
   private readonly disk: Disk;
@@ -190,7 +191,6 @@ export class SnapshotProduction {
   /** Whether the whole image and the footer were passed to the disk. */
   private encoded = false;
   private scheduled = false;
-  private ended = false;
   private encodingMs = 0;
 
   /** Takes ownership of `image` and closes it. */

@@ -225,8 +225,13 @@ export class SnapshotSender {
     this.ports.expired();
   }
 
-  /** The journal grows while a file is verified and sent. */
-  private keepRoom(): void {
+  /** Whether an unfinished file has failed, and is still on the disk. */
+  get isDiscarding(): boolean {
+    return this.making?.production.ended === true;
+  }
+
+  /** Gives up the files that take room which the member needs by now. */
+  keepRoom(): void {
     this.making?.production.keepRoom();
     for (const file of this.files()) {
       if (file === this.making?.file) continue;

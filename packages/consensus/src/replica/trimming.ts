@@ -8,6 +8,7 @@ import type { ConsensusCore } from '../core/core.ts';
 import type { AnyStateMachine } from '../core/ports.ts';
 import type { Journal } from '../journal/journal.ts';
 import { type LogIndex, logIndex } from '../vocabulary/numbers.ts';
+import type { DiskRoom } from './disk-room.ts';
 import {
   CATCH_UP_BYTES_SHARE,
   CATCH_UP_ENTRIES_DEFAULT,
@@ -16,6 +17,7 @@ import {
   LOG_BYTES_DURING_TRANSFER_FACTOR,
   SNAPSHOT_COUNT_DEFAULT,
 } from './limits.ts';
+import type { SnapshotExchange } from './snapshot-exchange.ts';
 
 export interface TrimmingOptions {
   /** Applied entries that trigger a persist. */
@@ -85,11 +87,8 @@ export interface LogTrimmerPorts {
   readonly options: TrimmingOptions;
   /** The index last reported to the core as applied. */
   appliedIndex(): LogIndex;
-  /** See SnapshotSender. */
-  neededAfter(): LogIndex | undefined;
-  keepsFile(): boolean;
-  /** See DiskRoom. */
-  isDiskShort(): boolean;
+  readonly snapshots: Pick<SnapshotExchange, 'neededAfter' | 'keepsFile' | 'makeRoom'>;
+  readonly room: DiskRoom;
   /** The journal is trimmed. The core and the snapshot files follow. */
   trimmed(index: LogIndex): void;
   failed(reason: string): void;
@@ -118,7 +117,13 @@ export class LogTrimmer {
     if (!shouldPersist(facts, this.persistedIndex, this.ports.options) || this.awaitsLaggard(facts)) return;
     this.persisting = true;
     this.persistedIndex = facts.appliedIndex;
+    if (this.ports.room.reserve()) this.ports.snapshots.makeRoom(() => this.persist());
+    else this.persist();
+  }
+
+  private persist(): void {
     this.ports.machine.persist((error) => {
+      this.ports.room.release();
       this.persisting = false;
       if (this.stopped) return;
       if (error !== undefined) this.ports.failed(`the state could not be made durable: ${error.message}`);
@@ -146,7 +151,7 @@ export class LogTrimmer {
   private trim(): void {
     const { machine, options } = this.ports;
     const facts = this.facts();
-    const target = trimTarget(facts, machine.durableIndex, this.ports.neededAfter(), options);
+    const target = trimTarget(facts, machine.durableIndex, this.ports.snapshots.neededAfter, options);
     if (target > facts.trimmedIndex && !this.awaitsLaggard(facts)) this.trimTo(target);
   }
 
@@ -159,11 +164,11 @@ export class LogTrimmer {
 
   private awaitsLaggard(facts: TrimmingFacts): boolean {
     const { core, options } = this.ports;
-    if (facts.logBytes >= (options.laggardLogBytesMax ?? 0) || this.ports.isDiskShort()) return false;
-    if (this.ports.neededAfter() !== undefined) return true;
+    if (facts.logBytes >= (options.laggardLogBytesMax ?? 0) || this.ports.room.isShort) return false;
+    if (this.ports.snapshots.neededAfter !== undefined) return true;
     const target = trimTarget(facts, facts.appliedIndex, undefined, options);
     // A member that restarts just after its snapshot must not need another.
-    const awaitsSilent = this.ports.keepsFile();
+    const awaitsSilent = this.ports.snapshots.keepsFile;
     return core
       .status()
       .progress.some(

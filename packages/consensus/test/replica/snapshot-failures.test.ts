@@ -81,14 +81,30 @@ for (const protocol of ['raft', 'paxos'] as const) {
     cluster.assertCatchesUp();
   });
 
-  test(`D14 ${protocol}: a file leaves room for a state that is saved whole`, () => {
-    const cluster = new Lagging(protocol);
-    cluster.leaveRoom(1600 * KIB);
-    for (const { machine } of cluster.senders) Object.assign(machine, { persistBytes: 1000 * KIB });
-    cluster.start(cluster.laggard);
-    cluster.tick(50);
-    cluster.assertSendersGoOn(/no room/);
-  });
+  for (const fileIs of ['being sent', 'left over'])
+    test(`D14 ${protocol}: a file that is ${fileIs} has the room of a second state only until a persist`, (context) => {
+      const cluster = new Lagging(protocol, { laggardLogBytesMax: 1e9 });
+      const leader = cluster.elect();
+      const { machine, disk } = leader;
+      cluster.commit(3, 1);
+      cluster.leaveRoom(1600 * KIB);
+      Object.assign(machine, { persistBytes: 1000 * KIB });
+      cluster.loses = (_from, _to, lane) => lane === 'snapshot' && fileIs === 'being sent';
+      cluster.start(cluster.laggard);
+      cluster.tick(fileIs === 'being sent' ? 20 : 50 * ELECTION_TIMEOUT_TICKS);
+      assert.deepEqual([disk.list('snapshot').length, cluster.reasons('snapshotFailed')], [1, []]);
+
+      const persist = machine.persist.bind(machine);
+      const freeBytes: number[] = [];
+      context.mock.method(machine, 'persist', (done: () => void) => {
+        freeBytes.push(disk.freeBytes());
+        persist(done);
+      });
+      cluster.commit(25, 1);
+      assert(freeBytes.length > 0 && Math.min(...freeBytes) > 1000 * KIB, `free: ${freeBytes}`);
+      cluster.loses = () => false;
+      cluster.assertCatchesUp();
+    });
 
   test(`D14 ${protocol}: a finished file and the log kept for a laggard give way to the journal`, () => {
     const cluster = new Lagging(protocol, { laggardLogBytesMax: 1e9 });
