@@ -1,5 +1,6 @@
 /** An application's classes, results and values in a cluster. */
 import assert from 'node:assert/strict';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
@@ -58,7 +59,7 @@ function bank(settings: MachineSettings<unknown> = {}) {
 describe('classes', { concurrency: true }, () => {
   for (const protocol of PROTOCOLS) {
     test(`${protocol}: RM12 private fields are told at once, and the log keeps them until the class is registered`, async (context) => {
-      const { members, options, reopen } = await clusterOf(context, protocol, [bank()], {
+      const { members, options, reopen } = await clusterOf(context, protocol, [bank({ valueClasses: {} })], {
         electionTimeoutMs: 3_000,
       });
       const pay = async () => {
@@ -106,6 +107,21 @@ describe('classes', { concurrency: true }, () => {
       );
     });
   }
+});
+
+test('RM12 a machine without `valueClasses` keeps its backups, and keeps a bounded log before it saves', async (context) => {
+  const { members, options, reopen } = await clusterOf(context, 'raft', [bank()], {
+    electionTimeoutMs: 3_000,
+  });
+  for (let round = 0; round < 16; round++)
+    await Promise.all(Array.from({ length: 1_000 }, () => members[0]!.submit(1)));
+  assert.match(members[0]!.status().warnings.join(), /Account, whose private.*by 64 MiB.*valueClasses/);
+  await members[0]!.backup(`${options[0]!.dataDirectory}.backup`);
+  assert.equal(await (await reopen(0, bank())).ask(null), 16_000);
+  const stateFile = () => statSync(join(options[0]!.dataDirectory, 'state.bin')).ino;
+  const first = stateFile();
+  for (let mebibytes = 0; mebibytes < 70; mebibytes++) await members[0]!.submit('0'.repeat(2 ** 20));
+  await until(() => stateFile() !== first);
 });
 
 test('a command that was applied resolves whatever its result holds, and a repetition gets the same', async (context) => {

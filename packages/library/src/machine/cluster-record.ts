@@ -22,7 +22,6 @@ export interface SavedRecord {
   readonly usesCodec?: boolean;
   readonly features?: readonly string[];
   readonly hasJsonValues?: boolean;
-  readonly hasHadOlderRelease?: boolean;
   readonly time?: number;
   readonly ids?: Map<string, PackedOutcome>;
   readonly comparison?: ComparisonRecord | undefined;
@@ -105,8 +104,6 @@ export class ClusterRecord {
   usedClasses: readonly string[] = [];
   /** The cluster comes from a release that stored JSON, and its programs have not asked for exact values. */
   hasJsonValues = false;
-  /** A release up to 0.11 has run in this cluster. Only rises. */
-  hasHadOlderRelease = false;
   /** The time of the last command. Only rises. */
   time = 0;
   /** A member has changed its address since the last save. Not durable. */
@@ -150,7 +147,6 @@ export class ClusterRecord {
     );
     if (gained.length > 0) this.use([...this.features, ...gained].sort());
     this.hasJsonValues &&= !this.features.includes(EXACT_VALUES);
-    this.hasHadOlderRelease ||= this.hasOlderRelease;
     return failure;
   }
 
@@ -195,7 +191,6 @@ export class ClusterRecord {
       usesCodec: this.usesCodec,
       features: this.features,
       hasJsonValues: this.hasJsonValues,
-      hasHadOlderRelease: this.hasHadOlderRelease,
       time: this.time,
       ids: this.ids.outcomes,
       comparison: this.comparison.record,
@@ -213,7 +208,6 @@ export class ClusterRecord {
     this.usesCodec = saved.usesCodec ?? false;
     this.use(saved.features ?? []);
     this.hasJsonValues = saved.hasJsonValues ?? false;
-    this.hasHadOlderRelease = saved.hasHadOlderRelease ?? true;
     this.isPastJson = saved.isPastJson ?? false;
     this.agreedVersion = saved.agreedVersion ?? 1;
     this.time = saved.time ?? 0;

@@ -9,6 +9,10 @@ import { copyResult, resultRules } from '../values/results.ts';
 import { refuseOpaque, type ValueLoss, type ValueRules } from '../values/shapes.ts';
 import type { Application } from './application.ts';
 import { type Abilities, CLASS, type ClusterRecord, EXACT_VALUES } from './cluster-record.ts';
+import { DOUBTFUL_STATE_LOG_BYTES } from './limits.ts';
+
+const NOT_SAVED = 'So the state is not saved: the log grows, and there are no snapshots or backups.';
+const SAVED_LATE = `Unless \`load\` can rebuild that, backups lose data, and so does a restart once the log has grown by ${DOUBTFUL_STATE_LOG_BYTES / 2 ** 20} MiB.`;
 
 export class MachineValues {
   private readonly application: Application;
@@ -61,10 +65,8 @@ export class MachineValues {
     return this.cached.rules;
   }
 
-  /** @param lost is told of a loss that no `load` can make up for */
-  stateRules(lost: (why: InvalidError) => void = () => undefined): ValueRules {
-    // Private fields may be only a cache. A program that has run on an earlier release has lived without them, and must go on working.
-    const isSavedAsBefore = this.record.hasHadOlderRelease && this.application.classes.names.size === 0;
+  /** @param lost is told of a part that `load` will not get */
+  stateRules(lost: (why: InvalidError, isCertain: boolean) => void = () => undefined): ValueRules {
     const told = new Set<unknown>();
     const onLoss = (loss: ValueLoss): void => {
       if (told.has(loss.prototype ?? loss.what)) return;
@@ -75,13 +77,11 @@ export class MachineValues {
       const isListedElsewhere = this.lackingKeysOf(loss.prototype).length > 0;
       if (!isListedElsewhere && (loss.kind === 'changed' || loss.kind === 'builtIn'))
         this.warn(`${found}. So \`load\` must rebuild it. For later snapshots: ${remedy}`);
-      else if (!isListedElsewhere && isSavedAsBefore)
-        this.warn(`${found}. Unless \`load\` can rebuild that, the next snapshot loses data. ${remedy}`);
       else {
-        this.warn(
-          `${found}. So the state is not saved: the log grows, and there are no snapshots or backups. ${remedy}`,
-        );
-        lost(new InvalidError(found, remedy));
+        // A program without `valueClasses` may be older than that setting, and have only a cache there. It must go on working.
+        const isCertain = isListedElsewhere || this.application.machine.valueClasses !== undefined;
+        this.warn(`${found}. ${isCertain ? NOT_SAVED : SAVED_LATE} ${remedy}`);
+        lost(new InvalidError(found, remedy), isCertain);
       }
     };
     return { classes: this.quietRules.classes, onLoss };

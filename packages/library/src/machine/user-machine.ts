@@ -33,6 +33,7 @@ import {
   piecesOfValue,
 } from './images.ts';
 import {
+  DOUBTFUL_STATE_LOG_BYTES,
   ENTRY_OVERHEAD_BYTES,
   SMALL_STATE_BYTES,
   STALLED_TICKS,
@@ -70,8 +71,6 @@ export class UserMachine implements AsyncStateMachine {
   whyUnusable: string | undefined;
   /** Rises with each turn of the event loop that goes into encoding or digesting a large state. Commands wait meanwhile. */
   pauseSteps = 0;
-  /** The size of the state file, which stays until the next one is durable. */
-  persistBytes = 0;
   readonly application: Application;
   readonly record: ClusterRecord;
   readonly values: MachineValues;
@@ -96,6 +95,7 @@ export class UserMachine implements AsyncStateMachine {
   private unfinishedJobs = 0;
   /** Ticks since a job last made progress. */
   private busyTicks = 0;
+  private fileBytes = 0;
   /** The state is saved when the log has grown by so much. */
   private dueBytes = 0;
   private unsavedLogBytes = 0;
@@ -136,6 +136,12 @@ export class UserMachine implements AsyncStateMachine {
   /** After a start, a machine on disk is ahead of the record until the log is replayed. */
   get isSettled(): boolean {
     return this.whyUnusable === undefined && this.appliedIndex >= this.applier.machineIndex;
+  }
+
+  /** The old file stays until the new one is durable. The state may have grown by as much as the log. */
+  get persistBytes(): number {
+    if (this.unsavedLogBytes < this.dueBytes) return 0;
+    return this.fileBytes + (this.application.onDisk === undefined ? this.unsavedLogBytes : 0);
   }
 
   get isStalled(): boolean {
@@ -246,8 +252,8 @@ export class UserMachine implements AsyncStateMachine {
       await this.commit().catch((error) => Promise.reject(this.fail(error)));
       let lost: Error | undefined;
       const image = await this.encode(
-        this.values.stateRules((why) => {
-          lost ??= why;
+        this.values.stateRules((why, isCertain) => {
+          if (isCertain) lost ??= why;
         }),
         { withStream: true },
       );
@@ -378,27 +384,29 @@ export class UserMachine implements AsyncStateMachine {
   private async beginSave(rules?: ValueRules): Promise<void> {
     await this.writing;
     await this.commit();
-    let isWhole = true;
+    let keptLogBytes = 0;
     const image = await this.encode(
       rules ??
-        this.values.stateRules(() => {
-          isWhole = false;
+        this.values.stateRules((_why, isCertain) => {
+          keptLogBytes = Math.max(keptLogBytes, isCertain ? Infinity : DOUBTFUL_STATE_LOG_BYTES);
         }),
       { withStream: false },
     );
-    this.unsavedLogBytes = 0;
     this.record.hasUnsavedMove = false;
-    if (!isWhole) this.dueBytes = Math.max(this.dueBytes, UNSAVABLE_RETRY_BYTES);
-    else
-      this.writing = this.files.writeState(image).then(() => {
-        this.durableIndex = image.index;
-        this.noteSize();
-      });
+    if (this.unsavedLogBytes < keptLogBytes) {
+      this.dueBytes = Math.min(this.unsavedLogBytes + UNSAVABLE_RETRY_BYTES, keptLogBytes);
+      return;
+    }
+    this.unsavedLogBytes = 0;
+    this.writing = this.files.writeState(image).then(() => {
+      this.durableIndex = image.index;
+      this.noteSize();
+    });
   }
 
   private noteSize(): void {
     const bytes = this.parts.disk.size(this.files.statePath!)!;
-    this.persistBytes = bytes;
+    this.fileBytes = bytes;
     this.dueBytes = bytes <= SMALL_STATE_BYTES ? 0 : Math.min(bytes, UNSAVED_LOG_BYTES_MAX);
   }
 
