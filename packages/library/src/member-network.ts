@@ -11,6 +11,7 @@ import { keepIdentity } from '@synod/runtime/start/settle-identity.ts';
 import { findLostEnd } from '@synod/runtime/storage/journal-end.ts';
 import type { ClusterFacts } from '@synod/runtime/transport/cluster-question.ts';
 import { PeerTransport } from '@synod/runtime/transport/peer-transport.ts';
+import { segmentBytesIn } from '@synod/runtime/volume/log-sizes.ts';
 import type { MachineHome } from './machine-home.ts';
 import type { MachineMember, MachineMemberEvent } from './machine-member.ts';
 import { MemberMoves } from './member-moves.ts';
@@ -47,6 +48,7 @@ export class MemberNetwork {
       peers: () => this.transport.traffic(),
       replicaOptions: {
         thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
+        segmentBytesNow: () => segmentBytesIn(home.config.dataDirectory),
         check: (found) => findLostEnd(home.disk, found),
       },
       observe: (event) => {

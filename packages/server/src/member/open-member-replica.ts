@@ -31,7 +31,7 @@ import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
 import { feedAddressOf, type PeerBook } from '@synod/runtime/start/peer-book.ts';
 import { findLostEnd } from '@synod/runtime/storage/journal-end.ts';
 import { CLOCK } from '@synod/runtime/time/runtime.ts';
-import { fitsSnapshot, logBytesMaxIn, segmentBytesIn } from '../base/disk/log-sizes.ts';
+import { fitsSnapshot, logBytesMaxIn, segmentBytesIn } from '@synod/runtime/volume/log-sizes.ts';
 import type { GroupReplicaRequest } from '../engine/groups/group-surroundings.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { LAGGARD_MEMORY_SHARE, LOG_MEMORY_SHARE, memoryLimitOf } from '../host/memory-limit.ts';

@@ -24,9 +24,3 @@ export const TOLD_LIFE_MS = 3_000;
 
 /** The pause after a store was defragmented to give room back, or could not be. */
 export const SHRINK_PAUSE_MS = 3_000;
-
-/** A segment of a journal takes at most this share of the free space, or of the default floor. */
-export const SEGMENT_SHARE = 1 / 16;
-export const SEGMENT_BYTES_MIN = MIB / 4;
-/** The untrimmed log of one group takes at most this share of a volume. */
-export const LOG_SHARE = 1 / 32;

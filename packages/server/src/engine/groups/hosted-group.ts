@@ -24,7 +24,7 @@ import {
 } from '@synod/coordination';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { type Log, withFacts } from '@synod/runtime/log/log.ts';
-import { fitsSnapshot } from '../../base/disk/log-sizes.ts';
+import { fitsSnapshot } from '@synod/runtime/volume/log-sizes.ts';
 import { GroupDisk } from './group-disk.ts';
 import type { GroupSurroundings } from './group-surroundings.ts';
 import type { GroupLogOptions, GroupStateOptions, StoredState } from './groups-api.ts';

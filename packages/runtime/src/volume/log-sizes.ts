@@ -1,7 +1,7 @@
 /** Sizes of a replicated log's files that suit their disk. On a large disk with room, these are the usual ones. */
 
-import { floorOf, spaceNow, type VolumeSpace } from '@synod/runtime/volume/volume-space.ts';
 import { LOG_SHARE, SEGMENT_BYTES_MIN, SEGMENT_SHARE } from './limits.ts';
+import { floorOf, spaceNow, type VolumeSpace } from './volume-space.ts';
 
 /** Segments are allocated ahead, and those of all groups must fit below the floor. */
 export function segmentBytesIn(directory: string): number {
