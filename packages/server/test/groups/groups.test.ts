@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type Mock, type TestContext, test } from 'node:test';
 import { memberId } from '@synod/consensus';
@@ -129,6 +129,32 @@ for (const protocol of PROTOCOLS)
       truncateSync(segmentOf(c), 100);
       await assert.rejects(cluster.start(c), /cannot repair itself: no other member agreed/);
       assert.notDeepEqual(journalFiles(c), []);
+    });
+
+    test('D14 a group that cannot make a snapshot goes on, and sends it later', LIMIT, async (t) => {
+      const { cluster, open } = await started(t, { protocol });
+      const [a, b, c] = cluster.members as [TestMember, TestMember, TestMember];
+      const [atA, atB] = await Promise.all(cluster.members.map(open));
+      assert.equal(await add(atA!, 7), 7);
+      await cluster.stop(c);
+      assert.equal(await rebuild({ dataDir: c.config.dataDirectory, group: 'counter', yes: true }), 0);
+      const directories = [a, b].map(({ config }) => join(config.dataDirectory, 'groups/counter/snapshot'));
+      for (const path of directories) {
+        rmSync(path, { recursive: true, force: true });
+        writeFileSync(path, 'no directory');
+      }
+      await cluster.start(c);
+      const atC = open(c);
+      await until(() =>
+        [a, b].some(({ lines }) => lines.all.some((line) => /snapshot .* failed/.test(line))),
+      );
+      assert.deepEqual([await add(atA!, 1), await add(atB!, 1)], [8, 9]);
+      for (const path of directories) {
+        rmSync(path);
+        mkdirSync(path);
+      }
+      const { machine } = await atC;
+      await until(() => machine.state(counterModule).value === 9);
     });
 
     test('a group is rebuilt from the others, and forced to go on alone', LIMIT, async (t) => {
