@@ -117,17 +117,18 @@ export class LogTrimmer {
     if (!shouldPersist(facts, this.persistedIndex, this.ports.options) || this.awaitsLaggard(facts)) return;
     this.persisting = true;
     this.persistedIndex = facts.appliedIndex;
-    if (this.ports.room.reserve()) this.ports.snapshots.makeRoom(() => this.persist());
-    else this.persist();
+    if (this.ports.room.reserve()) this.ports.snapshots.makeRoom(() => this.persist({ needsRoom: true }));
+    else this.persist({ needsRoom: false });
   }
 
-  private persist(): void {
+  /** @param needsRoom the disk was short before. It looks ample right after the persist, and the trim must still not wait */
+  private persist({ needsRoom }: { readonly needsRoom: boolean }): void {
     this.ports.machine.persist((error) => {
       this.ports.room.release();
       this.persisting = false;
       if (this.stopped) return;
       if (error !== undefined) this.ports.failed(`the state could not be made durable: ${error.message}`);
-      else this.trim();
+      else if (needsRoom || !this.awaitsLaggard(this.facts())) this.trim();
     });
   }
 
@@ -152,7 +153,7 @@ export class LogTrimmer {
     const { machine, options } = this.ports;
     const facts = this.facts();
     const target = trimTarget(facts, machine.durableIndex, this.ports.snapshots.neededAfter, options);
-    if (target > facts.trimmedIndex && !this.awaitsLaggard(facts)) this.trimTo(target);
+    if (target > facts.trimmedIndex) this.trimTo(target);
   }
 
   private trimTo(target: number): void {

@@ -98,9 +98,12 @@ for (const protocol of ['raft', 'paxos'] as const) {
       const freeBytes: number[] = [];
       context.mock.method(machine, 'persist', (done: () => void) => {
         freeBytes.push(disk.freeBytes());
+        Object.assign(machine, { persistBytes: 0 });
         persist(done);
       });
+      const { trimmedIndex } = leader.replica!.status();
       cluster.commit(25, 1);
+      assert(leader.replica!.status().trimmedIndex > trimmedIndex, 'the log is trimmed');
       assert(freeBytes.length > 0 && Math.min(...freeBytes) > 1000 * KIB, `free: ${freeBytes}`);
       cluster.loses = () => false;
       cluster.assertCatchesUp();
