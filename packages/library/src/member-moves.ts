@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { addressOf, isSecureUrl } from '@synod/network/sockets/socket-url.ts';
 import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import { markOutdated, OUTDATED_MARK } from '@synod/runtime/start/damage.ts';
@@ -13,6 +14,7 @@ import { StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { runsAt } from '@synod/runtime/transport/ask-member.ts';
 import type { ListedMember } from '@synod/runtime/transport/cluster-question.ts';
 import { TRANSPORT_TIMING } from '@synod/runtime/transport/limits.ts';
+import { readLastMembers, writeLastMembers } from './last-members.ts';
 import { TICKS_PER_ELECTION } from './machine/limits.ts';
 import type { MachineMember } from './machine-member.ts';
 import type { ReplicationConfig } from './replication-options.ts';
@@ -21,6 +23,7 @@ export interface MemberMovesParts {
   readonly config: ReplicationConfig;
   readonly clusterId: string;
   readonly member: MachineMember;
+  readonly founders: readonly ListedMember[];
   /** `found` has changed. */
   readonly changed: () => void;
 }
@@ -34,6 +37,8 @@ export class MemberMoves {
   private confirmed: ListedMember[] = [];
   /** Another member's list. It counts until this member has caught up. */
   private told: readonly ListedMember[] = [];
+  /** The list on disk. Until this member has caught up, it may be newer than the state. */
+  private last: readonly ListedMember[];
   /** The addresses with a question under way. */
   private readonly asking = new Set<string>();
   private isEntering = false;
@@ -42,11 +47,12 @@ export class MemberMoves {
 
   constructor(parts: MemberMovesParts) {
     this.parts = parts;
+    this.last = readLastMembers(parts.config.dataDirectory);
   }
 
   /** The members that may be elsewhere than this member's list says. */
   get found(): ListedMember[] {
-    return [...this.confirmed, ...this.told].filter((member) => this.isNews(member));
+    return [...this.confirmed, ...this.told, ...this.last].filter((member) => this.isNews(member));
   }
 
   /**
@@ -58,7 +64,7 @@ export class MemberMoves {
     const mark = join(config.dataDirectory, OUTDATED_MARK);
     if (existsSync(mark)) throw new StartFailure(readFileSync(mark, 'utf8').trim());
     await this.search();
-    const listed = member.state.directory.member(member.id)?.peerUrls ?? [];
+    const listed = this.known.find(({ id }) => id === member.id)?.peerUrls ?? [];
     const told = this.told.find(({ id }) => id === member.id)?.peerUrls ?? [];
     for (const url of new Set([...listed, ...told])) {
       if (!(await this.runsAt(url))) continue;
@@ -73,11 +79,34 @@ export class MemberMoves {
     const { member, changed } = this.parts;
     if (++this.ticks % TICKS_PER_ELECTION === 0 && member.replica!.wayUp === undefined) void this.search();
     if (!member.hasAnnounced) return;
-    const before = this.confirmed.length + this.told.length;
+    const before = this.found.length;
+    this.keepList();
     this.confirmed = this.confirmed.filter((peer) => this.isNews(peer));
     this.told = [];
-    if (this.confirmed.length < before) changed();
+    if (this.found.length < before) changed();
     if (!this.isEntering) this.enterAddress();
+  }
+
+  keepList(): void {
+    const { config, member, founders } = this.parts;
+    if (!member.hasAnnounced) return;
+    const list = member.state.directory.list().map(({ id, name, peerUrls }) => ({ id, name, peerUrls }));
+    const kept = new Map(
+      (this.last.length > 0 ? this.last : founders).map(({ id, peerUrls }) => [id, peerUrls]),
+    );
+    if (list.every(({ id, peerUrls }) => isDeepStrictEqual(peerUrls, kept.get(id)))) return;
+    this.last = list;
+    try {
+      writeLastMembers(config.dataDirectory, list);
+    } catch (error) {
+      config.log.warn(
+        `The members' addresses cannot be stored: ${error}. If one has moved, give its address in \`peers\`.`,
+      );
+    }
+  }
+
+  private get known(): readonly ListedMember[] {
+    return this.last.length > 0 ? this.last : this.parts.member.state.directory.list();
   }
 
   private get ownUrl(): string {
@@ -115,7 +144,7 @@ export class MemberMoves {
   private search(): Promise<void> {
     const { config, member } = this.parts;
     // A list without applied entries has the founders' first addresses, which may be long gone.
-    const listed = member.state.appliedIndex === 0 ? [] : member.state.directory.list();
+    const listed = member.state.appliedIndex === 0 ? this.last : this.known;
     const others = [...listed, ...config.founders].filter(({ name }) => name !== config.name);
     const urls = new Set(others.flatMap(({ peerUrls }) => peerUrls));
     const questions = [...urls]

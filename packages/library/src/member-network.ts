@@ -62,6 +62,7 @@ export class MemberNetwork {
       config: home.config,
       clusterId: this.ids.clusterId,
       member: this.member,
+      founders: identity.founders,
       changed: () => this.connect(),
     });
     this.refusing = new RefusingPeers(
@@ -99,6 +100,7 @@ export class MemberNetwork {
   private connect(): void {
     const { tenant, peerTls, listenUrl } = this.parts.home.config;
     const own = addressOf(listenUrl);
+    this.moves.keepList();
     this.peers.moved = this.moves.found;
     const peers = this.peers.addresses();
     for (const [id, addresses] of peers) {

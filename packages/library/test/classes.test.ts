@@ -115,7 +115,7 @@ test('RM12 a machine without `valueClasses` keeps its backups, and keeps a bound
   });
   for (let round = 0; round < 16; round++)
     await Promise.all(Array.from({ length: 1_000 }, () => members[0]!.submit(1)));
-  assert.match(members[0]!.status().warnings.join(), /Account, whose private.*by 64 MiB.*valueClasses/);
+  assert.match(members[0]!.status().warnings.join(), /Account, whose private.*up to 64 MiB.*valueClasses/);
   await members[0]!.backup(`${options[0]!.dataDirectory}.backup`);
   assert.equal(await (await reopen(0, bank())).ask(null), 16_000);
   const stateFile = () => statSync(join(options[0]!.dataDirectory, 'state.bin')).ino;

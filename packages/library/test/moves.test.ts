@@ -1,6 +1,6 @@
 /** Members that come back at another address. */
 import assert from 'node:assert/strict';
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
@@ -70,6 +70,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
   test(`${protocol}: all members move, find each other after a crash, and take a new member`, async (context) => {
     const { members, options, open, work, move } = await cluster(context, protocol);
     const first = addressIn(options[0]);
+    assert(!existsSync(`${options[0].dataDirectory}/peers.json`));
     for (const place of [0, 1, 2]) await move(place, await freeAddress());
     await work();
     await closeAll(members);

@@ -106,8 +106,6 @@ export class ClusterRecord {
   hasJsonValues = false;
   /** The time of the last command. Only rises. */
   time = 0;
-  /** A member has changed its address since the last save. Not durable. */
-  hasUnsavedMove = false;
 
   /** @param founders the same list on every member, even on a member that joined later */
   constructor(founders: readonly MemberFacts[]) {
@@ -138,7 +136,6 @@ export class ClusterRecord {
 
   changeMembers(command: MemberCommand): MemberFailure | undefined {
     const failure = this.directory.change(command);
-    this.hasUnsavedMove ||= command.kind === 'update' && failure === undefined;
     const [lowest = 0] = this.members.map((member) => announcedVersion(member) ?? 0).sort((a, b) => a - b);
     if (lowest > 0) this.leaveJson();
     this.agreedVersion = Math.max(this.agreedVersion, lowest);

@@ -50,8 +50,9 @@ export const SPLIT_TICKS = TICKS_PER_ELECTION / 2;
 export const YOUNG_STATE_ENTRIES = 10_000;
 /** After a state could not be saved, the next attempt waits for this much log. */
 export const UNSAVABLE_RETRY_BYTES = 16 * MIB;
-/** A state whose private fields may be only a cache is saved without them, but not before the log has this size. */
+/** A state whose private fields may be only a cache is saved without them, once the log has this size or this share of the free disk. */
 export const DOUBTFUL_STATE_LOG_BYTES = 64 * MIB;
+export const DOUBTFUL_STATE_DISK_SHARE = 1 / 4;
 
 /** What waits for one reader of the feed. Beyond this, it is dropped and the reader is told. */
 export const FEED_BYTES_MAX = 32 * MIB;

@@ -12,7 +12,7 @@ import { type Abilities, CLASS, type ClusterRecord, EXACT_VALUES } from './clust
 import { DOUBTFUL_STATE_LOG_BYTES } from './limits.ts';
 
 const NOT_SAVED = 'So the state is not saved: the log grows, and there are no snapshots or backups.';
-const SAVED_LATE = `Unless \`load\` can rebuild that, backups lose data, and so does a restart once the log has grown by ${DOUBTFUL_STATE_LOG_BYTES / 2 ** 20} MiB.`;
+const SAVED_LATE = `Unless \`load\` can rebuild that, backups lose data, and so does a restart once the log has grown by up to ${DOUBTFUL_STATE_LOG_BYTES / 2 ** 20} MiB.`;
 
 export class MachineValues {
   private readonly application: Application;

@@ -33,6 +33,7 @@ import {
   piecesOfValue,
 } from './images.ts';
 import {
+  DOUBTFUL_STATE_DISK_SHARE,
   DOUBTFUL_STATE_LOG_BYTES,
   ENTRY_OVERHEAD_BYTES,
   SMALL_STATE_BYTES,
@@ -206,8 +207,6 @@ export class UserMachine implements AsyncStateMachine {
       // A release that knows only JSON refuses the new state file with a clear message. It would crash on the new entries.
       if (this.record.isPastJson && !wasPastJson && this.files.isJson)
         await this.beginSave().then(() => this.writing);
-      // A member that starts must find the others before it learns what is committed.
-      if (this.record.hasUnsavedMove && this.isSettled) await this.beginSave().then(() => this.writing);
       const { difference } = this.applier;
       if (difference !== undefined && this.whyUnusable === undefined) {
         this.whyUnusable = `it differs from the other members in ${describeDifference(difference)}`;
@@ -388,11 +387,10 @@ export class UserMachine implements AsyncStateMachine {
     const image = await this.encode(
       rules ??
         this.values.stateRules((_why, isCertain) => {
-          keptLogBytes = Math.max(keptLogBytes, isCertain ? Infinity : DOUBTFUL_STATE_LOG_BYTES);
+          keptLogBytes = Math.max(keptLogBytes, isCertain ? Infinity : this.doubtfulLogBytes);
         }),
       { withStream: false },
     );
-    this.record.hasUnsavedMove = false;
     if (this.unsavedLogBytes < keptLogBytes) {
       this.dueBytes = Math.min(this.unsavedLogBytes + UNSAVABLE_RETRY_BYTES, keptLogBytes);
       return;
@@ -402,6 +400,11 @@ export class UserMachine implements AsyncStateMachine {
       this.durableIndex = image.index;
       this.noteSize();
     });
+  }
+
+  private get doubtfulLogBytes(): number {
+    const freeBytes = this.parts.disk.freeBytes?.() ?? Infinity;
+    return Math.min(DOUBTFUL_STATE_LOG_BYTES, DOUBTFUL_STATE_DISK_SHARE * freeBytes);
   }
 
   private noteSize(): void {

@@ -137,7 +137,7 @@ function isVerdict(value: unknown): value is RepairVerdict {
     : (kind === 'later' || kind === 'never') && typeof reason === 'string';
 }
 
-function isListedMember(value: unknown): value is ListedMember {
+export function isListedMember(value: unknown): value is ListedMember {
   if (typeof value !== 'object' || value === null) return false;
   const { id, name, peerUrls } = value as Partial<Record<keyof ListedMember, unknown>>;
   return (
