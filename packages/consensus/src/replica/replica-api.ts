@@ -67,5 +67,7 @@ export interface ReplicaStatus extends CoreStatus {
   readonly incarnation: number;
   /** Distinguishes this start of the member from all others: see `lifeOf`. */
   readonly life: number;
+  /** While the next snapshot for a lagging member waits: why the last one failed, and what to do. */
+  readonly snapshotFailure?: string | undefined;
   readonly stopped: boolean;
 }

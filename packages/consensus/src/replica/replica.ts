@@ -303,6 +303,7 @@ export class Replica implements ReplicaApi {
       durableIndex: this.durable.index,
       incarnation: this.journal.incarnation,
       life: this.journal.life,
+      snapshotFailure: this.snapshots.failure,
       stopped: this.ended,
     };
   }

@@ -50,6 +50,7 @@ export class SnapshotExchange {
   /** Paths that are being removed. */
   private readonly removing = new Set<string>();
   private afterRemovals: (() => void) | undefined;
+  private lastFailure: string | undefined;
   private stopped = false;
 
   constructor(ports: SnapshotExchangePorts) {
@@ -83,6 +84,7 @@ export class SnapshotExchange {
       },
       expired: () => this.removeStale(),
       gaveUp: (failure, index) => {
+        this.lastFailure = describeFailure(failure);
         this.report(failure);
         // No restart needs a file that was made here. Above the applied index, a received one may have taken its name.
         if (index !== undefined && index <= ports.machine.appliedIndex)
@@ -161,6 +163,10 @@ export class SnapshotExchange {
 
   get isPaused(): boolean {
     return this.sender.isPaused;
+  }
+
+  get failure(): string | undefined {
+    return this.sender.isPaused ? this.lastFailure : undefined;
   }
 
   tick(): void {
@@ -246,6 +252,6 @@ function describeFailure(failure: SnapshotFailure): string {
     return `the file is damaged when it is read back (${failure.detail}). Check the disk, ${orElse}.`;
   const { kind, path, detail } = failure.error;
   return kind === 'full'
-    ? `the disk has no room for ${path} (${detail}). Free more space, so that a copy of the state fits too, ${orElse}.`
+    ? `the disk has too little room (${path}: ${detail}). Free space in the data directory's volume, ${orElse}.`
     : `the disk failed on ${path} (${detail}). Check the disk and the rights to the data directory, ${orElse}.`;
 }

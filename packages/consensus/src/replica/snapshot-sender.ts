@@ -310,7 +310,7 @@ export class SnapshotSender {
   private produce(transfer: Transfer): void {
     if (this.making !== undefined || this.isPaused) return;
     if (this.ports.hasRoomForSnapshot?.() === false) {
-      const detail = 'the state is larger than half of the free space';
+      const detail = 'twice the size of the state must be free';
       this.giveUp(undefined, { kind: 'disk', error: { kind: 'full', path: SNAPSHOT_DIRECTORY, detail } });
       return;
     }

@@ -76,7 +76,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
     cluster.start(cluster.laggard);
     cluster.tick(50);
     assert(leastFreeBytes >= 128 * KIB, `${leastFreeBytes} bytes were left`);
-    cluster.assertSendersGoOn(/no room.*Free more space/);
+    cluster.assertSendersGoOn(/too little room.*Free space/);
     cluster.leaveRoom(Number.POSITIVE_INFINITY);
     cluster.assertCatchesUp();
   });
@@ -117,7 +117,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
     cluster.tick(20);
     assert(cluster.senders.some(({ disk }) => disk.list('snapshot').length === 1));
     cluster.commit(60, 10 * KIB);
-    cluster.assertSendersGoOn(/no room/);
+    cluster.assertSendersGoOn(/too little room/);
     cluster.commit(200, 10 * KIB);
   });
 
@@ -166,7 +166,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
     cluster.leaveRoom(600 * KIB);
     cluster.start(cluster.laggard);
     cluster.tick(50);
-    cluster.assertSendersGoOn(/no room/);
+    cluster.assertSendersGoOn(/too little room/);
     const leader = cluster.elect();
     context.mock.method(leader.disk, 'sync', (path: string, done: DiskCallback) =>
       leader.disk.remove('nothing', () => done({ kind: 'failed', path, detail: 'EIO' })),

@@ -67,6 +67,8 @@ export interface ReplicaReport {
   readonly followers: readonly string[];
   /** At a leader that moves to the best member by itself. */
   readonly placement?: PlacementAccount | undefined;
+  /** See ReplicaStatus. */
+  readonly snapshotFailure?: string | undefined;
   /** Undefined: the group has no store. */
   readonly store?: StoreReport | undefined;
 }
@@ -205,6 +207,7 @@ function replicaReport({ name, status, account, store }: OpenCopy, evidence: Evi
       recentlyActive && state === 'replicate' ? id : [],
     ),
     placement: account,
+    snapshotFailure: status.snapshotFailure,
     store,
   };
 }

@@ -132,7 +132,7 @@ for (const protocol of PROTOCOLS)
     });
 
     test('D14 a group that cannot make a snapshot goes on, and sends it later', LIMIT, async (t) => {
-      const { cluster, open } = await started(t, { protocol });
+      const { cluster, hostOf, open } = await started(t, { protocol });
       const [a, b, c] = cluster.members as [TestMember, TestMember, TestMember];
       const [atA, atB] = await Promise.all(cluster.members.map(open));
       assert.equal(await add(atA!, 7), 7);
@@ -145,9 +145,12 @@ for (const protocol of PROTOCOLS)
       }
       await cluster.start(c);
       const atC = open(c);
-      await until(() =>
-        [a, b].some(({ lines }) => lines.all.some((line) => /snapshot .* failed/.test(line))),
-      );
+      await until(async () => {
+        const { findings } = await hostOf(a).health.judge({ without: [] });
+        return findings.some(({ problem }) =>
+          /cannot make a snapshot of group counter.*Check the disk/.test(problem),
+        );
+      });
       assert.deepEqual([await add(atA!, 1), await add(atB!, 1)], [8, 9]);
       for (const path of directories) {
         rmSync(path);

@@ -53,7 +53,13 @@ function* partOf(survey: Survey, member: SurveyedMember): Generator<HealthFindin
       `${name} has a link, but does not answer.`,
       `It may be starting, stalled, or refusing new connections at ${addresses}. Read its log, and check its firewall. Or its network drops large packets: compare the MTU along the way.`,
     );
-  else yield* [...partInGroups(survey, member), ...hungStores(member), ...brokenLinks(survey, member)];
+  else
+    yield* [
+      ...partInGroups(survey, member),
+      ...hungStores(member),
+      ...failedSnapshots(member),
+      ...brokenLinks(survey, member),
+    ];
 }
 
 function unreachable(survey: Survey, { id, name, peerUrls }: SurveyedMember): HealthFinding {
@@ -126,6 +132,15 @@ function* hungStores({ name, report }: SurveyedMember): Generator<HealthFinding>
       `${name} has not finished a write to the store of ${groupsText(hung.map(([group]) => ({ name: group })))} for over ${COMMIT_MS_MAX / 1000} s.`,
       `Its disk hangs. Check it, and restart ${name}.`,
     );
+}
+
+function* failedSnapshots({ name, report }: SurveyedMember): Generator<HealthFinding> {
+  for (const [group, { snapshotFailure }] of Object.entries(report?.replicas ?? {}))
+    if (snapshotFailure !== undefined)
+      yield warning(
+        `${name} cannot make a snapshot of ${groupsText([{ name: group }])} for a lagging member, because ${snapshotFailure}`,
+        `${name} then tries again by itself.`,
+      );
 }
 
 function* brokenLinks(survey: Survey, member: SurveyedMember): Generator<HealthFinding> {
