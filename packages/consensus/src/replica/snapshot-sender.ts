@@ -204,7 +204,8 @@ export class SnapshotSender {
 
   tick(): void {
     const { electionTimeoutTicks } = this.ports.patience;
-    if (this.isPaused) this.pauseTicks--;
+    // Another member may have sent the state during the pause. A member that still needs it gets a new transfer.
+    if (this.isPaused && --this.pauseTicks === 0) this.failTransfersOf(undefined);
     this.keepRoom();
     for (const transfer of [...this.transfers.values()]) {
       if (transfer.file === undefined || this.ports.isBacklogged(transfer.to)) continue;
@@ -240,14 +241,18 @@ export class SnapshotSender {
     }
   }
 
-  /** Fails the transfers that have this file or wait for one. A member that still needs a snapshot gets a new transfer. */
   private giveUp(file: SnapshotFile | undefined, failure: SnapshotFailure): void {
     const timeouts = Math.min(2 ** this.failures++, SNAPSHOT_PAUSE_ELECTION_TIMEOUTS_MAX);
     this.pauseTicks = timeouts * this.ports.patience.electionTimeoutTicks;
     if (this.file === file) this.file = undefined;
+    this.failTransfersOf(file);
+    this.ports.gaveUp(failure, file?.meta.index);
+  }
+
+  /** Also fails those that wait for a file. */
+  private failTransfersOf(file: SnapshotFile | undefined): void {
     for (const transfer of [...this.transfers.values()])
       if (transfer.file === file || transfer.file === undefined) this.finish(transfer, NO_INDEX);
-    this.ports.gaveUp(failure, file?.meta.index);
   }
 
   acknowledged(from: MemberId, message: Extract<SnapshotMessage, { kind: 'acknowledgement' }>): void {

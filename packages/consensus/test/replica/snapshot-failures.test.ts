@@ -161,6 +161,17 @@ for (const protocol of ['raft', 'paxos'] as const) {
     cluster.assertCatchesUp();
   });
 
+  test(`D14 ${protocol}: no file is made after the pause for a member that no longer asks`, () => {
+    const cluster = new Lagging(protocol);
+    cluster.leaveRoom(600 * KIB);
+    cluster.start(cluster.laggard);
+    cluster.tick(2 * PAUSE_TICKS_MAX);
+    cluster.crash(cluster.laggard);
+    cluster.leaveRoom(Number.POSITIVE_INFINITY);
+    cluster.tick(2 * PAUSE_TICKS_MAX);
+    assert(!cluster.senders.some(({ events }) => events.some(({ kind }) => kind === 'snapshotWritten')));
+  });
+
   test(`D6 ${protocol}: a failed sync of the journal stops a sender whose snapshots fail`, (context) => {
     const cluster = new Lagging(protocol);
     cluster.leaveRoom(600 * KIB);
