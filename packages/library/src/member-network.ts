@@ -12,6 +12,7 @@ import { findLostEnd } from '@synod/runtime/storage/journal-end.ts';
 import type { ClusterFacts } from '@synod/runtime/transport/cluster-question.ts';
 import { PeerTransport } from '@synod/runtime/transport/peer-transport.ts';
 import { segmentBytesIn } from '@synod/runtime/volume/log-sizes.ts';
+import { SAVE_PAUSE_MS } from './machine/limits.ts';
 import type { MachineHome } from './machine-home.ts';
 import type { MachineMember, MachineMemberEvent } from './machine-member.ts';
 import { MemberMoves } from './member-moves.ts';
@@ -49,6 +50,7 @@ export class MemberNetwork {
       replicaOptions: {
         thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
         segmentBytesNow: () => segmentBytesIn(home.config.dataDirectory),
+        trimming: { persistPauseMs: SAVE_PAUSE_MS },
         check: (found) => findLostEnd(home.disk, found),
       },
       observe: (event) => {

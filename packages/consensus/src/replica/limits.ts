@@ -36,6 +36,9 @@ export const SNAPSHOT_COUNT_DEFAULT = 10_000;
 /** Bytes of log in memory that trigger a persist and a trim. */
 export const LOG_BYTES_DEFAULT = 64 * 1024 * 1024;
 
+/** A log below this part of its limit may wait for a persist. */
+export const SMALL_LOG_SHARE = 1 / 4;
+
 /** Entries kept below the durable state, so that a member that lags a little needs no snapshot. */
 export const CATCH_UP_ENTRIES_DEFAULT = 5_000;
 

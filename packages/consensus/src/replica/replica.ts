@@ -157,9 +157,9 @@ export class Replica implements ReplicaApi {
       snapshot: (from, message) => this.withDisk(() => this.snapshots.receive(from, message)),
     });
     this.trimmer = new LogTrimmer({
+      ...options,
       core,
       journal,
-      machine: options.machine,
       options: { ...TRIMMING_DEFAULTS, ...options.trimming },
       appliedIndex: () => this.appliedIndex,
       snapshots: this.snapshots,

@@ -5,7 +5,7 @@
  */
 
 import type { ConsensusCore } from '../core/core.ts';
-import type { AnyStateMachine } from '../core/ports.ts';
+import type { AnyStateMachine, Clock } from '../core/ports.ts';
 import type { Journal } from '../journal/journal.ts';
 import { type LogIndex, logIndex } from '../vocabulary/numbers.ts';
 import type { DiskRoom } from './disk-room.ts';
@@ -15,6 +15,7 @@ import {
   JOURNAL_BYTES_MAX,
   LOG_BYTES_DEFAULT,
   LOG_BYTES_DURING_TRANSFER_FACTOR,
+  SMALL_LOG_SHARE,
   SNAPSHOT_COUNT_DEFAULT,
 } from './limits.ts';
 import type { SnapshotExchange } from './snapshot-exchange.ts';
@@ -32,6 +33,8 @@ export interface TrimmingOptions {
    * wait. Default: 0.
    */
   readonly laggardLogBytesMax?: number;
+  /** While the log is small, persists are at least this far apart. Each has a fixed cost, which adds up with many small entries. */
+  readonly persistPauseMs?: number;
 }
 
 export const TRIMMING_DEFAULTS: TrimmingOptions = {
@@ -85,6 +88,7 @@ export interface LogTrimmerPorts {
   readonly journal: Journal;
   readonly machine: AnyStateMachine;
   readonly options: TrimmingOptions;
+  readonly clock: Pick<Clock, 'nowMs'>;
   /** The index last reported to the core as applied. */
   appliedIndex(): LogIndex;
   readonly snapshots: Pick<SnapshotExchange, 'neededAfter' | 'keepsFile' | 'makeRoom'>;
@@ -99,6 +103,7 @@ export class LogTrimmer {
   private readonly ports: LogTrimmerPorts;
   /** The applied index when the last persist began. Monotonic. */
   private persistedIndex = 0;
+  private pauseEndMs = Number.NEGATIVE_INFINITY;
   private persisting = false;
   private stopped = false;
 
@@ -112,11 +117,12 @@ export class LogTrimmer {
 
   /** Called after entries were applied: persists the state if it is time. */
   consider(): void {
-    if (this.persisting || this.stopped || this.isFarFromLimits) return;
+    if (this.persisting || this.stopped || this.isFarFromLimits || this.isPaused) return;
     const facts = this.facts();
     if (!shouldPersist(facts, this.persistedIndex, this.ports.options) || this.awaitsLaggard(facts)) return;
     this.persisting = true;
     this.persistedIndex = facts.appliedIndex;
+    this.pauseEndMs = this.ports.clock.nowMs() + (this.ports.options.persistPauseMs ?? 0);
     if (this.ports.room.reserve()) this.ports.snapshots.makeRoom(() => this.persist({ needsRoom: true }));
     else this.persist({ needsRoom: false });
   }
@@ -147,6 +153,11 @@ export class LogTrimmer {
     const { core, journal, options } = this.ports;
     if (this.ports.appliedIndex() - this.persistedIndex >= options.snapshotCount) return false;
     return core.logBytes() <= options.logBytesMax && journal.sizeBytes <= JOURNAL_BYTES_MAX;
+  }
+
+  private get isPaused(): boolean {
+    const { clock, core, options } = this.ports;
+    return clock.nowMs() < this.pauseEndMs && core.logBytes() < options.logBytesMax * SMALL_LOG_SHARE;
   }
 
   private trim(): void {

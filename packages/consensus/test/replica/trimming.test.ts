@@ -95,3 +95,23 @@ for (const protocol of ['raft', 'paxos'] as const)
     assert.equal(trimmedAfter(30), trimmed);
     assert.ok(trimmedAfter(30) > trimmed);
   });
+
+test('a small log waits for the pause between two persists, and a larger one does not', (context) => {
+  const trimming = { snapshotCount: 5, catchUpEntries: 2, logBytesMax: 40_000, persistPauseMs: 1e6 };
+  const cluster = new Cluster({ protocol: 'raft', trimming });
+  const leader = cluster.elect();
+  const { mock } = context.mock.method(leader.machine, 'persist');
+  const persistsAfter = (count: number, bytes: number): number => {
+    for (; count > 0; count--) {
+      cluster.propose(leader, '.'.repeat(bytes));
+      cluster.tick();
+    }
+    return mock.callCount();
+  };
+  assert.equal(persistsAfter(30, 1), 1);
+  assert.equal(persistsAfter(1, 10_000), 2);
+  assert.equal(persistsAfter(10, 1), 3, 'the large entry was kept for laggards');
+  assert.equal(persistsAfter(30, 1), 3);
+  cluster.nowMs += 1e6;
+  assert.equal(persistsAfter(1, 1), 4);
+});

@@ -28,6 +28,8 @@ export const REMEMBERED_RESULT_BYTES_MAX = 64 * MIB;
 export const PIECE_BYTES = 256 * 1024;
 /** A state up to this size is saved whenever the replica asks. A larger state waits until the log has grown by its size. */
 export const SMALL_STATE_BYTES = 256 * 1024;
+/** A save has two syncs. More saves of a small state would slow down the journal. */
+export const SAVE_PAUSE_MS = 250;
 /** No state waits for more log than this. */
 export const UNSAVED_LOG_BYTES_MAX = 128 * MIB;
 /** About what an entry takes in memory beside its payload. */
