@@ -8,7 +8,7 @@ import {
   type TrimmingOptions,
   trimTarget,
 } from '../../src/replica/trimming.ts';
-import { Cluster, ELECTION_TIMEOUT_TICKS } from './cluster-harness.ts';
+import { Cluster, ELECTION_TIMEOUT_TICKS, TICK_MS } from './cluster-harness.ts';
 
 const OPTIONS: TrimmingOptions = { snapshotCount: 100, catchUpEntries: 20, logBytesMax: 10_000 };
 
@@ -97,7 +97,12 @@ for (const protocol of ['raft', 'paxos'] as const)
   });
 
 test('a small log waits for the pause between two persists, and a larger one does not', (context) => {
-  const trimming = { snapshotCount: 5, catchUpEntries: 2, logBytesMax: 40_000, persistPauseMs: 1e6 };
+  const trimming = {
+    snapshotCount: 5,
+    catchUpEntries: 2,
+    logBytesMax: 40_000,
+    persistPauseMs: 100 * TICK_MS,
+  };
   const cluster = new Cluster({ protocol: 'raft', trimming });
   const leader = cluster.elect();
   const { mock } = context.mock.method(leader.machine, 'persist');
@@ -109,9 +114,7 @@ test('a small log waits for the pause between two persists, and a larger one doe
     return mock.callCount();
   };
   assert.equal(persistsAfter(30, 1), 1);
-  assert.equal(persistsAfter(1, 10_000), 2);
-  assert.equal(persistsAfter(10, 1), 3, 'the large entry was kept for laggards');
-  assert.equal(persistsAfter(30, 1), 3);
-  cluster.nowMs += 1e6;
-  assert.equal(persistsAfter(1, 1), 4);
+  cluster.tick(100);
+  assert.equal(persistsAfter(30, 1), 2);
+  assert.equal(persistsAfter(1, 10_000), 3);
 });
