@@ -4,6 +4,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { SAVE_PAUSE_MS } from '@synod/library/machine/limits.ts';
 import * as present from '@synod/library/replicate.ts';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { eventually } from '@synod/network/test/until.ts';
@@ -56,8 +57,10 @@ for (const protocol of ['raft', 'paxos'] as const)
         await members[at]!.close();
         // A leader keeps its log for a member that it has lately heard.
         if (missed > 0) await delay(3_000);
-        for (const end = sum + missed; sum < end; sum += 1_000)
+        for (const end = sum + missed; sum < end; sum += 1_000) {
+          if ((end - sum) % 10_000 === 0) await delay(SAVE_PAUSE_MS);
           await Promise.all(Array.from({ length: 1_000 }, () => members[(at + 1) % 3]!.submit(1)));
+        }
         members[at] = await open(at, library);
         assert.equal(await eventually('an answer', () => members[at]!.ask(null)), sum);
         assert.equal(await members[at].submit(1), ++sum);

@@ -78,8 +78,9 @@ export class MachineValues {
       if (!isListedElsewhere && (loss.kind === 'changed' || loss.kind === 'builtIn'))
         this.warn(`${found}. So \`load\` must rebuild it. For later snapshots: ${remedy}`);
       else {
-        // A program without `valueClasses` may be older than that setting, and have only a cache there. It must go on working.
-        const isCertain = isListedElsewhere || this.application.machine.valueClasses !== undefined;
+        // A program without `valueClasses` may be older than that setting, and have only a cache in private fields. It must go on working.
+        const isCertain =
+          isListedElsewhere || loss.kind === 'opaque' || this.application.machine.valueClasses !== undefined;
         this.warn(`${found}. ${isCertain ? NOT_SAVED : SAVED_LATE} ${remedy}`);
         lost(new InvalidError(found, remedy), isCertain);
       }
