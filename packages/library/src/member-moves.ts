@@ -87,6 +87,7 @@ export class MemberMoves {
     if (!this.isEntering) this.enterAddress();
   }
 
+  /** Stores the list if it has an address that the next start would not know. */
   keepList(): void {
     const { config, member, founders } = this.parts;
     if (!member.hasAnnounced) return;

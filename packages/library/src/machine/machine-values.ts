@@ -65,7 +65,7 @@ export class MachineValues {
     return this.cached.rules;
   }
 
-  /** @param lost is told of a part that `load` will not get */
+  /** @param lost is told of a part that `load` will not get. Unless `isCertain`, the part may be a cache that `load` rebuilds */
   stateRules(lost: (why: InvalidError, isCertain: boolean) => void = () => undefined): ValueRules {
     const told = new Set<unknown>();
     const onLoss = (loss: ValueLoss): void => {
