@@ -187,6 +187,8 @@ export interface StateImage {
 export interface StateRestore {
   /** Takes the image's bytes in order, in pieces of any size. @throws MalformedBytes */
   write(piece: Uint8Array): void;
+  /** After the last `write`: does a little of the work of `finish`. @returns whether there is more to do */
+  prepare?(): boolean;
   /** Switches to the new state at once. It is durable when `done` is called. */
   finish(done: (error: Error | undefined) => void): void;
   abort(): void;

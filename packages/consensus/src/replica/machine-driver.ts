@@ -273,22 +273,25 @@ export function restoreFromFile(
     });
     return;
   }
+  const end = (): void => {
+    try {
+      restore ??= machine.beginRestore(index);
+      if (restore.prepare?.() === true) ports.clock.defer(end);
+      else
+        restore.finish((error) =>
+          done(error && `the state of ${path} could not be made durable: ${error.message}`),
+        );
+    } catch (error) {
+      if (!(error instanceof DiskFailure)) throw error;
+      fail(describeDiskError(error.diskError), error.diskError);
+    }
+  };
   readWholeFile(ports, path, {
     piece: (bytes) => {
       restore ??= machine.beginRestore(index);
       restore.write(bytes);
     },
-    end: () => {
-      try {
-        restore ??= machine.beginRestore(index);
-        restore.finish((error) =>
-          done(error && `the state of ${path} could not be made durable: ${error.message}`),
-        );
-      } catch (error) {
-        if (!(error instanceof DiskFailure)) throw error;
-        fail(describeDiskError(error.diskError), error.diskError);
-      }
-    },
+    end,
     failed: (result) => {
       restore?.abort();
       if (result.kind === 'disk') fail(describeDiskError(result.error), result.error);

@@ -91,6 +91,8 @@ export interface BackendView extends BackendReader {
 
 export interface BackendReplacement {
   put(table: Table, key: Uint8Array, value: Uint8Array): void;
+  /** Reads what was put. Nothing is put after this call. */
+  rows?(): BackendReader;
   /** When it returns, reads see the new rows. `done` is called once they are durable. */
   finish(done: (error: Error | undefined) => void): void;
   abort(): void;

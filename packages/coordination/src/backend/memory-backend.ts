@@ -164,6 +164,7 @@ export class MemoryBackend implements Backend {
         assert(!hasEnded, 'a replacement is filled before it is finished or aborted');
         tables.write({ table, key: latin1Decode(key), value: value.slice() });
       },
+      rows: () => tables,
       finish: (done) => {
         hasEnded = true;
         this.current = tables;

@@ -48,6 +48,7 @@ import type { ReadonlySortedKeys } from '../order/sorting.ts';
 import { APPLY_LIMITS, type ApplyLimits, ApplyMeter } from '../state/apply-meter.ts';
 import type { Refusal } from '../state/caller.ts';
 import { LaterRelease } from '../state/later-release.ts';
+import type { LoadSteps } from '../state/load-steps.ts';
 import { encodeMeta, META_KEY, readMeta } from '../state/meta-row.ts';
 import type { LeaseChange, StateChanges } from '../state/state-changes.ts';
 import { StateHash } from '../state/state-hash.ts';
@@ -363,9 +364,19 @@ export class CoordinationMachine implements Machine {
   beginRestore(index: LogIndex): StateRestore {
     const replacement = this.backend.beginReplace();
     const reader = new ImageReader(replacement, this.modules);
+    let steps: LoadSteps<() => void> | undefined;
+    let loadModules: (() => void) | undefined;
     return {
       write: (piece) => reader.write(piece),
       abort: () => replacement.abort(),
+      prepare: () => {
+        reader.end();
+        if (replacement.rows === undefined) return false;
+        steps ??= this.opened.prepareLoad(replacement.rows());
+        const step = steps.next();
+        if (step.done === true) loadModules = step.value;
+        return step.done !== true;
+      },
       finish: (done) => {
         reader.end();
         assert(this.isAtRest, 'no entry is partly applied when the state is replaced');
@@ -374,19 +385,19 @@ export class CoordinationMachine implements Machine {
           done(error);
         });
         this.restores++;
-        this.load();
+        this.load(loadModules);
         assert(this.applied === index, `an image of ${index} holds the state at ${index}`);
         this.outputs.restored();
       },
     };
   }
 
-  private load(): void {
+  private load(loadModules = () => this.opened.load()): void {
     const meta = readMeta(this.backend);
     const { clusterVersion = 1 } = meta ?? {};
     if (clusterVersion > this.modules.version) throw new LaterRelease({ clusterVersion });
     this.applied = logIndex(meta?.appliedIndex ?? 0);
-    this.opened.load();
+    loadModules();
     this.origins.load();
   }
 

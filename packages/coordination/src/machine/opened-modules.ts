@@ -1,6 +1,7 @@
 /** The states of all modules in one machine. A module is opened and loaded after those that it needs. */
 import { assert } from '@synod/consensus';
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, BackendReader } from '../backend/backend.ts';
+import type { LoadSteps } from '../state/load-steps.ts';
 import type { StateChanges } from '../state/state-changes.ts';
 import type { StateHash } from '../state/state-hash.ts';
 import type {
@@ -63,6 +64,16 @@ export class OpenedModules {
 
   load(): void {
     for (const { state } of this.opened.values()) state.load();
+  }
+
+  /** See `ModuleState.prepareLoad`. */
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const loads: (() => void)[] = [];
+    for (const { state } of this.opened.values())
+      loads.push(state.prepareLoad === undefined ? () => state.load() : yield* state.prepareLoad(rows));
+    return () => {
+      for (const load of loads) load();
+    };
   }
 
   prepareCommit(): number {

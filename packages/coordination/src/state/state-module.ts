@@ -4,9 +4,10 @@
  * docs/extending.md says how to add one.
  */
 import type { ByteReader, ByteWriter, LogIndex } from '@synod/consensus';
-import type { Backend, Table } from '../backend/backend.ts';
+import type { Backend, BackendReader, Table } from '../backend/backend.ts';
 import type { ApplyMeter } from './apply-meter.ts';
 import type { Caller, Refusal } from './caller.ts';
+import type { LoadSteps } from './load-steps.ts';
 import type { StateChanges } from './state-changes.ts';
 import type { StateHash } from './state-hash.ts';
 import type { Key, KeyLock, KeySpan, MemberFacts, Revision } from './values.ts';
@@ -95,6 +96,12 @@ export interface StateModule<
 export interface ModuleState<Command extends StateCommand, Result extends StateResult> {
   /** Replaces the state by that of the backend's rows: at the start, and after a snapshot was restored. */
   load(): void;
+  /**
+   * For a module with many rows. Reads the rows of a snapshot that is not in use yet, and changes nothing: clients still read the
+   * old state. The machine may give up after any step.
+   * @returns what the machine calls in place of `load`, once the backend has these rows
+   */
+  prepareLoad?(rows: BackendReader): LoadSteps<() => void>;
   /** Called before a commit or snapshot, to write what the module keeps in memory until then. */
   beforeCommit?(): void;
   /** Does as much of the work of `beforeCommit` as fits into a turn of the event loop. @returns how many pieces are left */

@@ -31,6 +31,7 @@ export function guardedMachine(machine: StateMachine, guard: (work: () => void) 
       const restore = machine.beginRestore(index);
       return {
         write: (piece) => restore.write(piece),
+        prepare: () => restore.prepare?.() === true,
         finish: (done) => guard(() => restore.finish(done)),
         abort: () => restore.abort(),
       };

@@ -198,6 +198,10 @@ export class LmdbBackend implements Backend {
     const environment = onDisk(aside, () => new LmdbEnvironment(aside));
     return {
       put: (table, key, value) => onDisk(aside, () => environment.fill(table, key, value)),
+      rows: () => {
+        onDisk(aside, () => environment.writeFilling());
+        return environment;
+      },
       finish: (done) => {
         onDisk(aside, () => this.finishReplace(environment, done));
         this.watcher?.replaced();

@@ -342,7 +342,7 @@ export class LmdbEnvironment implements BackendReader {
     if (this.openReads === 0) this.whenUnread?.();
   }
 
-  private writeFilling(): void {
+  writeFilling(): void {
     const rows = this.filling;
     this.filling = [];
     this.fillingBytes = 0;
