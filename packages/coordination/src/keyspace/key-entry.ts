@@ -129,46 +129,45 @@ export class KeyEntry {
   /** The last change at or before a revision. Undefined: there is none, or compaction removed it. */
   changeAt(atRevision: number): ChangePlace | undefined {
     if (this.revision <= atRevision) return this;
-    const index = this.pastIndexAt(atRevision);
-    return index < 0 ? undefined : this.placeAt(index);
+    const count = this.countBefore(atRevision + 1);
+    return count === 0 ? undefined : this.changeNumbered(count - 1);
+  }
+
+  /** The first change after a place. */
+  changeAfter({ revision, sub }: Omit<ChangePlace, 'version'>): ChangePlace | undefined {
+    for (let number = this.countBefore(revision); number < this.changeCount; number++) {
+      const change = this.changeNumbered(number);
+      if (change.revision > revision || change.sub > sub) return change;
+    }
+    return undefined;
+  }
+
+  get changeCount(): number {
+    return this.pastLength + 1;
+  }
+
+  /** The oldest change has the number 0. */
+  changeNumbered(number: number): ChangePlace {
+    if (number === this.pastLength) return { revision: this.revision, sub: this.sub, version: this.version };
+    const { numbers } = this.pastPage;
+    const start = this.pastCell(number);
+    return { revision: numbers[start]!, sub: numbers[start + 1]!, version: numbers[start + 2]! };
   }
 
   /**
-   * Forgets the changes that no read at or above `compactRevision` needs, and returns them. All changes of the
-   * compact revision itself stay, including deletions, because watches may begin there.
+   * How many of the oldest changes no read at or above `compactRevision` needs. All changes of the compact revision itself stay,
+   * including deletions, because watches may begin there.
    */
-  compact(compactRevision: number): ChangePlace[] {
-    const taken: ChangePlace[] = [];
-    let visible = this.revision <= compactRevision ? this.pastLength : this.pastIndexAt(compactRevision);
-    while (visible > 0 && this.placeAt(visible - 1).revision === compactRevision) visible--;
-    for (let index = 0; index < visible; index++) taken.push(this.placeAt(index));
-    let first = Math.max(visible, 0);
-    if (first < this.pastLength) {
-      const oldest = this.placeAt(first);
-      if (oldest.version === 0 && oldest.revision < compactRevision) {
-        taken.push(oldest);
-        first++;
-      }
-    } else if (this.isGone(compactRevision)) {
-      taken.push({ revision: this.revision, sub: this.sub, version: 0 });
-    }
+  unreachableCount(compactRevision: number): number {
+    const before = this.countBefore(compactRevision);
+    if (before === 0 || this.changeNumbered(before - 1).version === 0) return before;
+    return this.countBefore(compactRevision + 1) > before ? before : before - 1;
+  }
+
+  /** Forgets so many of the oldest changes, but never the last one. */
+  forget(count: number): void {
+    const first = Math.min(count, this.pastLength);
     if (first > 0) this.movePast(first, this.pastLength - first);
-    return taken;
-  }
-
-  /** Whether no read at or above a compact revision can see anything of the key. */
-  isGone(compactRevision: number): boolean {
-    return this.version === 0 && this.revision < compactRevision;
-  }
-
-  /** The last change at or before a revision and all later ones, oldest first. */
-  changesFrom(fromRevision: number): ChangePlace[] {
-    const changes: ChangePlace[] = [];
-    const first =
-      this.revision <= fromRevision ? this.pastLength : Math.max(this.pastIndexAt(fromRevision), 0);
-    for (let index = first; index < this.pastLength; index++) changes.push(this.placeAt(index));
-    changes.push({ revision: this.revision, sub: this.sub, version: this.version });
-    return changes;
   }
 
   private word(field: number): number {
@@ -204,21 +203,16 @@ export class KeyEntry {
     this.setWord(PAST_LENGTH, length - first);
   }
 
-  private placeAt(index: number): ChangePlace {
-    const { numbers } = this.pastPage;
-    const start = this.pastCell(index);
-    return { revision: numbers[start]!, sub: numbers[start + 1]!, version: numbers[start + 2]! };
-  }
-
-  /** The index in the past of the last change at or before a revision. −1: none. */
-  private pastIndexAt(atRevision: number): number {
+  /** The number of changes before a revision. */
+  private countBefore(revision: number): number {
+    if (this.revision < revision) return this.changeCount;
     let low = 0;
     let high = this.pastLength;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.pastPage.numbers[this.pastCell(middle)]! <= atRevision) low = middle + 1;
+      if (this.pastPage.numbers[this.pastCell(middle)]! < revision) low = middle + 1;
       else high = middle;
     }
-    return low - 1;
+    return low;
   }
 }

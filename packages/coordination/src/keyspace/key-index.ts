@@ -20,7 +20,7 @@ import {
   type TreeNode,
 } from './block-tree.ts';
 import { type CellAddress, Cells, NO_ADDRESS } from './cells.ts';
-import { type ChangePlace, compareWithEntry, KeyEntry } from './key-entry.ts';
+import { compareWithEntry, KeyEntry } from './key-entry.ts';
 import { PackedKey } from './packed-key.ts';
 
 const CACHE_SLOTS_A_KEY_MIN = 2;
@@ -130,16 +130,21 @@ export class KeyIndex {
     return runs;
   }
 
-  /** Compacts the first entry in the queue of those with history, which is not empty. @returns the changes that it has lost */
-  compactNext(compactRevision: number): ChangePlace[] {
+  /** The first entry in the queue of those with history, which is not empty. */
+  nextToCompact(): KeyEntry {
     assert(this.markedCount === 0, 'every entry knows its last change when one is compacted');
-    const entry = this.entryAt(this.firstWithHistory);
+    return this.entryAt(this.firstWithHistory);
+  }
+
+  /** That entry forgets its oldest changes. It leaves the index if they are all that it has. */
+  compactNext(changes: number): void {
+    const entry = this.nextToCompact();
+    const isGone = changes === entry.changeCount;
     this.firstWithHistory = entry.nextWithHistory;
     this.withHistoryCount--;
-    const taken = entry.compact(compactRevision);
-    if (entry.isGone(compactRevision)) this.remove(entry);
+    entry.forget(changes);
+    if (isGone) this.remove(entry);
     else if (entry.hasHistory) this.queueForCompaction(entry);
-    return taken;
   }
 
   /** The entries of a span in key order, including those of deleted keys. No key may be added or compacted meanwhile. */

@@ -6,7 +6,7 @@
 import { TABLE } from '../backend/backend.ts';
 import { StateHash } from '../state/state-hash.ts';
 import { ALL_AFTER, type Key, key, type Revision } from '../state/values.ts';
-import type { ChangePlace } from './key-entry.ts';
+import type { ChangePlace, KeyEntry } from './key-entry.ts';
 import { rowKey } from './row.ts';
 import type { KeyspaceStore } from './store.ts';
 
@@ -32,11 +32,10 @@ export class KeyspaceHash {
   /** The store's last compaction and number of loads when the hash began. If one of them changes, the hash begins again. */
   private compacted: number;
   private loads: number;
-  /** The next key to hash. */
+  /** The key at which the next step begins. */
   private nextKey: Key = FIRST_KEY;
-  /** The changes of the key before `nextKey`, from `nextChange` on still to be hashed. */
-  private changes: readonly ChangePlace[] = [];
-  private nextChange = 0;
+  /** Its next change. Undefined: none of its changes is hashed yet. */
+  private nextChange: ChangePlace | undefined;
 
   /** The revision must not be compacted or in the future. */
   constructor(store: KeyspaceStore, { revision, scope }: HashPlan) {
@@ -64,15 +63,16 @@ export class KeyspaceHash {
     if (store.compactRevision > this.revision) return 'compacted';
     if ((store.tombstones.firstMissing(0)?.revision ?? Number.POSITIVE_INFINITY) <= this.revision)
       return 'awaitsRows';
-    let rows = this.takeChanges(rowsMax);
-    if (rows >= rowsMax) return 'more';
+    let rows = 0;
     for (const entry of store.index.entries({ from: this.nextKey, to: ALL_AFTER })) {
-      this.changes = entry.changesFrom(this.fromRevision);
-      this.nextChange = 0;
-      this.nextKey = key(`${entry.key}\0`);
+      let change = this.nextChange ?? this.firstChangeOf(entry);
+      this.nextChange = undefined;
+      for (; change !== undefined && change.revision <= this.revision; change = entry.changeAfter(change)) {
+        if (rows++ >= rowsMax) return this.pause(entry.key, change);
+        this.hashRow(change);
+      }
       // Each key counts as a row even if none is hashed, so that a step ends in any keyspace.
-      rows += 1 + this.takeChanges(rowsMax - rows);
-      if (rows >= rowsMax) return 'more';
+      if (++rows >= rowsMax) return this.pause(key(`${entry.key}\0`), undefined);
     }
     return 'whole';
   }
@@ -87,28 +87,28 @@ export class KeyspaceHash {
     this.compacted = this.store.compactedTo;
     this.loads = this.store.loads;
     this.nextKey = FIRST_KEY;
-    this.changes = [];
-    this.nextChange = 0;
+    this.nextChange = undefined;
   }
 
-  /** Hashes changes of the current key. @returns how many rows it hashed */
-  private takeChanges(rowsMax: number): number {
-    const { fromRevision } = this;
-    const { backend } = this.store;
-    let rows = 0;
-    for (; this.nextChange < this.changes.length && rows < rowsMax; this.nextChange++) {
-      const change = this.changes[this.nextChange]!;
-      if (change.revision > this.revision) {
-        this.nextChange = this.changes.length;
-        break;
-      }
-      if (change.version === 0 && change.revision < fromRevision) continue;
-      rows++;
-      const place = rowKey(change.revision, change.sub);
-      const row = backend.get(TABLE.revisions, place);
-      this.state.bytes(place);
-      if (row !== undefined) this.state.bytes(row);
-    }
-    return rows;
+  private pause(nextKey: Key, change: ChangePlace | undefined): 'more' {
+    this.nextKey = nextKey;
+    // An entry stands for its last change, and may get another.
+    this.nextChange = change && { revision: change.revision, sub: change.sub, version: change.version };
+    return 'more';
+  }
+
+  /** An earlier deletion does not count, because the sweep may have removed it. */
+  private firstChangeOf(entry: KeyEntry): ChangePlace | undefined {
+    const { fromRevision: revision } = this;
+    const change = entry.changeAt(revision);
+    if (change !== undefined && (change.version > 0 || change.revision === revision)) return change;
+    return entry.changeAfter({ revision, sub: Number.POSITIVE_INFINITY });
+  }
+
+  private hashRow({ revision, sub }: ChangePlace): void {
+    const place = rowKey(revision, sub);
+    const row = this.store.backend.get(TABLE.revisions, place);
+    this.state.bytes(place);
+    if (row !== undefined) this.state.bytes(row);
   }
 }

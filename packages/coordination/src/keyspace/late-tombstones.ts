@@ -64,6 +64,6 @@ export class LateTombstones {
 }
 
 function hasChange(entry: KeyEntry, { revision, sub }: RowPlace): boolean {
-  const changes = entry.revision === revision && entry.sub <= sub ? [entry] : entry.changesFrom(revision - 1);
-  return changes.some((change) => change.revision === revision && change.sub === sub);
+  const change = entry.changeAfter({ revision, sub: sub - 1 });
+  return change?.revision === revision && change.sub === sub;
 }

@@ -180,13 +180,6 @@ export class KeyspaceStore {
     }
   }
 
-  /** Removes what the last compaction made unreachable of one key with history. @returns the number of rows removed */
-  compactNextKey(): number {
-    const taken = this.index.compactNext(this.compactRevision);
-    for (const place of taken) this.backend.remove(TABLE.revisions, rowKey(place.revision, place.sub));
-    return taken.length;
-  }
-
   /** Removes the rows that went ahead of a commit which never ended. */
   private removeRowsAbove(revision: Revision): void {
     const { backend } = this;
@@ -252,6 +245,8 @@ export class KeyspaceTally {
   transactions = 0;
   /** Rows that compaction removed. */
   rowsCompacted = 0;
+  /** Those of them that lay apart from the row before. The store writes about one page for each. */
+  runsCompacted = 0;
   /** Compactions whose rows are all removed. */
   compactions = 0;
 }

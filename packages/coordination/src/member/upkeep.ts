@@ -9,7 +9,7 @@ import type { MemberPaces } from './paces.ts';
 
 /** The rows of a large deletion go to the disk in pieces of this share of a commit. Passing a piece to the store holds the thread. */
 const WRITTEN_AHEAD_SHARE = 1 / 4;
-/** Beside clients, a sweep commits at this share. Its rows lie scattered, so the journal would wait long behind a larger commit. */
+/** Beside clients, a sweep commits scattered rows at this share. The journal would wait long behind a commit of more pages. */
 const SWEPT_SHARE = 1 / 40;
 /** Its steps then have this share of their rows. */
 const SWEEP_STEP_SHARE = 1 / 5;
@@ -54,7 +54,7 @@ export class Upkeep implements StoreBacklog {
   /** The current sweep waits for a commit. */
   private isSweepHeld = false;
   /** The machine's counts when the last commit began. */
-  private tallyAtCommit = { puts: 0, rowsCompacted: 0 };
+  private tallyAtCommit = { puts: 0, rowsCompacted: 0, runsCompacted: 0 };
   /** When the first step of the current sweep began. */
   private sweepStartedMs = 0;
   /** Called once all compacted rows are removed and that is committed. */
@@ -186,9 +186,13 @@ export class Upkeep implements StoreBacklog {
   private get hasSweptEnough(): boolean {
     const { machine, backend, paces } = this.parts;
     if (backend.pendingRows >= SWEEP_HELD_AT_COMMITS * paces.commitRows) return true;
-    const swept = machine.tally.rowsCompacted - this.tallyAtCommit.rowsCompacted;
-    const puts = machine.tally.puts - this.tallyAtCommit.puts;
-    return this.yieldsToClients && swept >= SWEPT_SHARE * paces.commitRows + 2 * puts;
+    const since = (count: keyof Upkeep['tallyAtCommit']) => machine.tally[count] - this.tallyAtCommit[count];
+    const extra = 2 * since('puts');
+    return (
+      this.yieldsToClients &&
+      (since('runsCompacted') >= SWEPT_SHARE * paces.commitRows + extra ||
+        since('rowsCompacted') >= paces.commitRows + extra)
+    );
   }
 
   private sweepLater(spentMs = 0): void {

@@ -1,7 +1,8 @@
 /** Which messages of a part are received next. Derived from their states, so a member that loads them gets the same order. */
+
+import { SortedPairs } from '../order/sorted-pairs.ts';
 import type { MessageShelf } from './message-shelf.ts';
 import type { MessageState } from './message-state.ts';
-import { SortedPairs } from './sorted-pairs.ts';
 
 /** Higher than every turn. A message that has lost its priority has as many of these added to its turn. */
 const PRIORITY_STEP = 2 ** 48;

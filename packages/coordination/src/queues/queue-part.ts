@@ -2,6 +2,7 @@
 import { assert } from '@synod/consensus';
 import { COUNT, fieldsOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend } from '../backend/backend.ts';
+import { SortedPairs } from '../order/sorted-pairs.ts';
 import { rowOf } from '../state/field-codec.ts';
 import { AGEING_BACKOFF_MS_MAX, IN_FLIGHT_MAX, QUEUE_TIME_MS_MAX, URGENT_RECEIVES_MAX } from './limits.ts';
 import { MessageOrder } from './message-order.ts';
@@ -10,7 +11,6 @@ import type { MessageState, MessageStatus } from './message-state.ts';
 import type { Letter, MessageStory, PartSettings } from './queue-commands.ts';
 import { FACTS_TABLE, rowKey, SECTION, SETTINGS } from './queue-rows.ts';
 import { ReceiveGate } from './receive-gate.ts';
-import { SortedPairs } from './sorted-pairs.ts';
 import type { JobOutcome, JobRecord, Stories } from './stories.ts';
 
 /** Durable. The numbers only rise. */

@@ -5,12 +5,12 @@
 
 import { COUNT, fieldsOf, LATIN1, listOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend } from '../backend/backend.ts';
+import { SortedPairs } from '../order/sorted-pairs.ts';
 import { rowOf } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
 import { REMEMBERED_IDS_MAX } from './limits.ts';
 import type { StampTime } from './queue-part.ts';
 import { FACTS_TABLE, rowKey, rowsOf, secondOf } from './queue-rows.ts';
-import { SortedPairs } from './sorted-pairs.ts';
 
 interface RecentId {
   readonly stamp: number;

@@ -138,7 +138,12 @@ test('a sweep pauses while many removed rows are not committed', () => {
 });
 
 test('a sweep makes small commits beside clients, and larger ones if they write much, are gone or wait for it', () => {
-  const rowsOfFirstCommit = (isQuiet: boolean, puts: number, isPatient = true): number => {
+  const rowsOfFirstCommit = (
+    isQuiet: boolean,
+    puts: number,
+    isPatient = true,
+    areScattered = true,
+  ): number => {
     const tally = new KeyspaceTally();
     const jobs: (() => void)[] = [];
     let committed = 0;
@@ -157,6 +162,7 @@ test('a sweep makes small commits beside clients, and larger ones if they write 
         },
         sweep(rows) {
           tally.rowsCompacted += rows;
+          if (areScattered) tally.runsCompacted += rows;
           return tally.rowsCompacted < 1_000;
         },
         tally,
@@ -186,8 +192,9 @@ test('a sweep makes small commits beside clients, and larger ones if they write 
       rowsOfFirstCommit(false, 50),
       rowsOfFirstCommit(true, 0),
       rowsOfFirstCommit(false, 0, false),
+      rowsOfFirstCommit(false, 0, true, false),
     ],
-    [5, 105, 800, 800],
+    [5, 105, 800, 800, 200],
   );
 });
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { type RankedNumber, SortedPairs } from '../../src/queues/sorted-pairs.ts';
+import { type RankedNumber, SortedPairs } from '../../src/order/sorted-pairs.ts';
 
 test('pairs stay sorted while runs are split and emptied', () => {
   const pair = fc.record(

@@ -30,7 +30,8 @@ function filled(step: number): KeyIndex {
 }
 
 function compact(index: KeyIndex, revision: number): void {
-  for (let left = index.withHistoryCount; left > 0; left--) index.compactNext(revision);
+  for (let left = index.withHistoryCount; left > 0; left--)
+    index.compactNext(index.nextToCompact().unreachableCount(revision));
 }
 
 function remove(index: KeyIndex, at: number): void {
@@ -204,7 +205,13 @@ test('keys of any bytes and length keep their order and their changes, while the
         }
       }
       assert.deepEqual(found(index, first), [...model.keys()].sort());
-      for (const [name, changes] of model) assert.deepEqual(index.get(name)!.changesFrom(0), changes);
+      for (const [name, changes] of model) {
+        const entry = index.get(name)!;
+        assert.deepEqual(
+          Array.from({ length: entry.changeCount }, (_, at) => entry.changeNumbered(at)),
+          changes,
+        );
+      }
     }),
     { seed: 3, numRuns: 20 },
   );

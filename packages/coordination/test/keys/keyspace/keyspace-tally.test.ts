@@ -30,6 +30,7 @@ const NOTHING = {
   deletions: 0,
   transactions: 0,
   rowsCompacted: 0,
+  runsCompacted: 0,
   compactions: 0,
 };
 

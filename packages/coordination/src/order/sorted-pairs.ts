@@ -8,7 +8,7 @@ import { present } from '../state/present.ts';
 
 export interface RankedNumber {
   readonly rank: number;
-  /** Above 0. */
+  /** Not negative. */
   readonly number: number;
 }
 
@@ -55,6 +55,18 @@ export class SortedPairs {
     this.count--;
     if (run.size === 0) this.runs.splice(index, 1);
     if (rank === this.lowestRank) this.lowestRank = this.runs[0]?.pairAt(0).rank ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Removes up to `count` of the first pairs, and returns them in order. */
+  takeFirst(count: number): RankedNumber[] {
+    const taken: RankedNumber[] = [];
+    for (let run = this.runs[0]; run !== undefined && taken.length < count; run = this.runs[0]) {
+      taken.push(...run.takeFirst(count - taken.length));
+      if (run.size === 0) this.runs.shift();
+    }
+    this.count -= taken.length;
+    this.lowestRank = this.runs[0]?.pairAt(0).rank ?? Number.POSITIVE_INFINITY;
+    return taken;
   }
 
   /** The first pair with this rank or a higher one. */
@@ -148,6 +160,14 @@ class Run {
     // A few messages that stay for long must not keep the room of all their neighbours.
     if (this.size === RUN_PAIRS_MIN && this.cells.length >= RUN_PAIRS_MAX) this.resize(RUN_PAIRS_MIN);
     return true;
+  }
+
+  takeFirst(count: number): RankedNumber[] {
+    const taken: RankedNumber[] = [];
+    while (taken.length < Math.min(count, this.size)) taken.push(this.pairAt(taken.length));
+    this.cells.copyWithin(0, 2 * taken.length, 2 * this.size);
+    this.size -= taken.length;
+    return taken;
   }
 
   /** Moves the second half of a full run to a new one. */
