@@ -13,11 +13,12 @@ import { catchUp, snapshot } from './etcd-tools/bulk.ts';
 import { firstMinute } from './etcd-tools/first-minute.ts';
 import { observers } from './etcd-tools/observers.ts';
 import { ETCD_SCENARIOS } from './etcd-tools/scenarios.ts';
-import { kubernetes, secure } from './etcd-tools/secure.ts';
+import { kubernetes, largeKubernetes, secure } from './etcd-tools/secure.ts';
 
 export const SCENARIOS: Readonly<Record<string, BenchScenario>> = {
   secure,
   kubernetes,
+  'kubernetes-150000': largeKubernetes,
   'first-minute': firstMinute,
   snapshot,
   'catch-up': catchUp,

@@ -8,7 +8,7 @@ import { Cluster } from '../../../harness/cluster.ts';
 import { buildEtcdPrograms } from '../../../harness/etcd-releases.ts';
 import { createAccess } from '../../../harness/everything-on.ts';
 import { type Target, targetNamed } from '../../../harness/target.ts';
-import type { Comparison, RecordFigure } from '../../comparison/compare.ts';
+import type { BenchScenario, Comparison } from '../../comparison/compare.ts';
 import { measureRate, recordRate } from '../../comparison/rate.ts';
 import {
   clientFlags,
@@ -46,19 +46,22 @@ export async function secure(comparison: Comparison): Promise<void> {
     );
 }
 
-export async function kubernetes(comparison: Comparison): Promise<void> {
-  buildEtcdPrograms('kubernetes-mix');
-  const clusters = await startSecure(comparison);
-  const mix = async (cluster: LoadedCluster, record: RecordFigure): Promise<void> => {
-    const rate = await measureRate(processIdsOf(cluster), async () => {
-      await promisify(execFile)('kubernetes-mix', [...clientFlags(cluster), `--writes=${MIX_WRITES}`]);
-      return MIX_WRITES;
-    });
-    recordRate(record, "synod init, writes of Kubernetes' mix", rate);
+export const kubernetes = mixOver(5000, "synod init, writes of Kubernetes' mix");
+export const largeKubernetes = mixOver(150_000, "synod init, writes of Kubernetes' mix, 150,000 objects");
+
+function mixOver(objects: number, title: string): BenchScenario {
+  const run = (cluster: LoadedCluster, flag: string) =>
+    promisify(execFile)('kubernetes-mix', [...clientFlags(cluster), `--objects=${objects}`, flag]);
+  const mix = (cluster: LoadedCluster) => run(cluster, `--writes=${MIX_WRITES}`).then(() => MIX_WRITES);
+  return async (comparison) => {
+    buildEtcdPrograms('kubernetes-mix');
+    const clusters = await startSecure(comparison);
+    // The first run warms up.
+    await clusters.once((cluster) => run(cluster, '--fill').then(() => mix(cluster)));
+    await clusters.inRounds(async (cluster, record) =>
+      recordRate(record, title, await measureRate(processIdsOf(cluster), () => mix(cluster))),
+    );
   };
-  // The first run creates the objects.
-  await clusters.once((cluster) => mix(cluster, () => {}));
-  await clusters.inRounds(mix);
 }
 
 function startSecure(comparison: Comparison) {

@@ -18,12 +18,13 @@ import (
 
 const (
 	prefixes            = 5
-	objects             = 5000
 	objectBytes         = 4096
 	writers             = 100
 	pageKeys            = 500
 	writesPerList       = 1000
 	writesPerCompaction = 5000
+	// Spreads the writes over all objects. It is 1 more than writers, so each object has one writer.
+	stride = writers + 1
 )
 
 var ctx = context.Background()
@@ -33,6 +34,8 @@ func main() {
 	authority := flag.String("cacert", "", "the CA file")
 	user := flag.String("user", "", "NAME:PASSWORD")
 	writes := flag.Int("writes", 10000, "a multiple of 100")
+	objects := flag.Int("objects", 5000, "a multiple of 100")
+	fills := flag.Bool("fill", false, "only create the objects")
 	flag.Parse()
 	config := etcd.Config{TLS: must(transport.TLSInfo{TrustedCAFile: *authority}.ClientConfig())}
 	config.Username, config.Password, _ = strings.Cut(*user, ":")
@@ -40,6 +43,11 @@ func main() {
 	for endpoint := range strings.SplitSeq(*endpoints, ",") {
 		config.Endpoints = []string{endpoint}
 		servers = append(servers, must(etcd.New(config)))
+	}
+
+	if *fills {
+		fill(servers[0], *objects)
+		return
 	}
 
 	var running sync.WaitGroup
@@ -50,19 +58,29 @@ func main() {
 		}
 	}
 	var written atomic.Int64
+	// For each compaction, the lists whose revisions it would remove. It waits for them.
+	olderLists := make([]sync.WaitGroup, *writes/writesPerCompaction+3)
 	for writer := range writers {
 		server := servers[writer%len(servers)]
 		running.Go(func() {
 			own := map[string]int64{}
 			for at := writer; at < *writes; at += writers {
-				key := fmt.Sprint(prefixOf(at%prefixes), at%objects)
+				key := keyOf(at * stride % *objects)
 				own[key] = update(server, key, max(own[key], revisions[key]))
 				count := written.Add(1)
 				if count%writesPerList == 0 {
-					running.Go(func() { list(server, prefixOf(at%prefixes)) })
+					lists := &olderLists[(count-1)/writesPerCompaction+2]
+					lists.Add(1)
+					running.Go(func() {
+						defer lists.Done()
+						list(server, prefixOf(at%prefixes))
+					})
 				}
 				if count%writesPerCompaction == 0 {
-					running.Go(func() { must(server.Compact(ctx, first+count-writesPerCompaction+1)) })
+					running.Go(func() {
+						olderLists[count/writesPerCompaction].Wait()
+						must(server.Compact(ctx, first+count-writesPerCompaction+1))
+					})
 				}
 			}
 		})
@@ -74,12 +92,32 @@ func prefixOf(number int) string {
 	return fmt.Sprintf("/registry/kind-%d/", number)
 }
 
-// update returns the new revision.
-func update(server *etcd.Client, key string, revision int64) int64 {
+func keyOf(object int) string {
+	return fmt.Sprint(prefixOf(object%prefixes), object)
+}
+
+func randomValue() string {
 	value := make([]byte, objectBytes)
 	rand.Read(value)
+	return string(value)
+}
+
+func fill(server *etcd.Client, objects int) {
+	var running sync.WaitGroup
+	for writer := range writers {
+		running.Go(func() {
+			for object := writer; object < objects; object += writers {
+				must(server.Put(ctx, keyOf(object), randomValue()))
+			}
+		})
+	}
+	running.Wait()
+}
+
+// update returns the new revision.
+func update(server *etcd.Client, key string, revision int64) int64 {
 	isCurrent := etcd.Compare(etcd.ModRevision(key), "=", revision)
-	answer := must(server.Txn(ctx).If(isCurrent).Then(etcd.OpPut(key, string(value))).Else(etcd.OpGet(key)).Commit())
+	answer := must(server.Txn(ctx).If(isCurrent).Then(etcd.OpPut(key, randomValue())).Else(etcd.OpGet(key)).Commit())
 	if !answer.Succeeded {
 		log.Fatalf("%s does not have revision %d", key, revision)
 	}
