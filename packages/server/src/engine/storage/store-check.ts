@@ -2,7 +2,9 @@
  * Reads every page that a store uses, without mapping the file. Checks what LMDB trusts: the links between pages, the
  * bounds of nodes, the order of keys, and the list of free pages. Then compares the rows with their checksum.
  */
-import { bytesAt, DamagedStore, PAGE, PAGE_FLAG, type StoreMeta, type StoreTree } from './store-pages.ts';
+import { readSync } from 'node:fs';
+import { crc32 } from '@synod/runtime/checksums/fast-crc.ts';
+import { DamagedStore, PAGE, PAGE_FLAG, type StoreMeta, type StoreTree } from './store-pages.ts';
 import { encodeSum, rowSum, SUM_KEY, SUM_TABLE } from './store-sum.ts';
 
 /** Offsets in a node. It begins with a page number in a branch, and with the length of its value in a leaf. */
@@ -10,15 +12,19 @@ const NODE = { flags: 4, keyBytes: 6, key: 8 } as const;
 const BIG_VALUE_FLAG = 0x01;
 /** Stands in place of a large value and names its own pages. */
 const BIG = { page: 0, pages: 16, end: 24 } as const;
+/** The most that a node can state. */
+const KEY_BYTES_MAX = 0xffff;
 /** Deeper than any tree that fits on a disk. */
 const DEPTH_MAX = 32;
 /** More than the free pages that a transaction could leave unwritten at the end of the file. */
 const UNWRITTEN_BYTES_MAX = 2 ** 32;
 
+/** Keys and values are valid only during the call. */
 interface TreeVisitor {
   /** A key of a branch. It lies above all earlier rows, and not above the next. */
-  divider(key: Buffer): void;
-  row(key: Buffer, value: Buffer): void;
+  divider(page: Buffer, start: number, end: number): void;
+  /** The key ends at `keyEnd`. The value follows it up to `end`, or has pages of its own. */
+  row(page: Buffer, start: number, keyEnd: number, end: number, bigValue?: Buffer): void;
 }
 
 /** @returns whether the rows match their checksum, if they have one @throws DamagedStore, Error of the file system */
@@ -28,7 +34,10 @@ export function checkStore(descriptor: number, meta: StoreMeta, fileBytes: numbe
   const rows = new RowCheck();
   const freeLists: Buffer[] = [];
   pages.walk(meta.rows, rows);
-  pages.walk(meta.free, { divider: () => {}, row: (_key, list) => freeLists.push(list) });
+  pages.walk(meta.free, {
+    divider: () => {},
+    row: (page, _start, keyEnd, end, list = page.subarray(keyEnd, end)) => freeLists.push(Buffer.from(list)),
+  });
   for (const list of freeLists) pages.checkFree(list);
   return rows.storedSum?.equals(encodeSum(rows.sum)) ?? true;
 }
@@ -36,21 +45,34 @@ export function checkStore(descriptor: number, meta: StoreMeta, fileBytes: numbe
 class RowCheck implements TreeVisitor {
   sum = 0;
   storedSum: Buffer | undefined;
-  private lastKey: Buffer = Buffer.alloc(0);
+  private readonly lastKey = new Uint8Array(KEY_BYTES_MAX);
+  private lastKeyBytes = 0;
 
-  divider(key: Buffer): void {
-    expect(Buffer.compare(key, this.lastKey) > 0);
-    this.lastKey = key;
+  divider(page: Buffer, start: number, end: number): void {
+    expect(this.advance(page, start, end) > 0);
   }
 
-  row(key: Buffer, value: Buffer): void {
-    expect(Buffer.compare(key, this.lastKey) >= 0);
-    this.lastKey = key;
-    if (key[0] !== SUM_TABLE) this.sum = (this.sum + rowSum(key, value)) >>> 0;
-    else {
-      expect(key.equals(SUM_KEY));
-      this.storedSum = value;
+  row(page: Buffer, start: number, keyEnd: number, end: number, bigValue?: Buffer): void {
+    expect(this.advance(page, start, keyEnd) >= 0);
+    if (page[start] === SUM_TABLE) {
+      expect(page.subarray(start, keyEnd).equals(SUM_KEY));
+      this.storedSum = Buffer.from(page.subarray(keyEnd, end));
+      return;
     }
+    const inPage = new Uint8Array(page.buffer, page.byteOffset + start, end - start);
+    this.sum = (this.sum + (bigValue === undefined ? crc32(inPage) : rowSum(inPage, bigValue))) >>> 0;
+  }
+
+  /** Makes this key the last one. @returns a negative number if it comes before the key that was */
+  private advance(page: Buffer, start: number, end: number): number {
+    const { lastKey, lastKeyBytes } = this;
+    const length = end - start;
+    let at = 0;
+    while (at < length && at < lastKeyBytes && page[start + at] === lastKey[at]) at++;
+    const order = at < length && at < lastKeyBytes ? page[start + at]! - lastKey[at]! : length - lastKeyBytes;
+    for (; at < length; at++) lastKey[at] = page[start + at]!;
+    this.lastKeyBytes = length;
+    return order;
   }
 }
 
@@ -60,6 +82,8 @@ class PageWalk {
   private readonly fileBytes: number;
   /** By page: 1 once a tree has used it. The last pages of a store may be free and beyond the file. */
   private readonly used: Uint8Array;
+  /** By height in the tree: holds the page that is being visited. Large values have the height 0. */
+  private readonly buffers: Buffer[] = [];
 
   constructor(descriptor: number, meta: StoreMeta, fileBytes: number) {
     this.descriptor = descriptor;
@@ -94,7 +118,7 @@ class PageWalk {
 
   /** @returns the number of rows in and below the page */
   private visit(number: number, height: number, visitor: TreeVisitor): number {
-    const page = this.read(number, 1, height > 1 ? PAGE_FLAG.branch : PAGE_FLAG.leaf);
+    const page = this.read(number, 1, Math.max(1, height));
     const lower = PAGE.end + page.readUInt16LE(PAGE.lower);
     const upper = PAGE.end + page.readUInt16LE(PAGE.upper);
     expect(lower % 2 === 0 && lower <= upper && upper <= page.length);
@@ -102,40 +126,48 @@ class PageWalk {
     for (let pointer = PAGE.end; pointer < lower; pointer += 2) {
       const node = PAGE.end + page.readUInt16LE(pointer);
       expect(node >= upper && node + NODE.key <= page.length);
-      const key = within(page, node + NODE.key, page.readUInt16LE(node + NODE.keyBytes));
+      const keyEnd = node + NODE.key + page.readUInt16LE(node + NODE.keyBytes);
+      expect(keyEnd <= page.length);
       if (height > 1) {
         // LMDB ignores the first key of a branch.
-        if (pointer > PAGE.end) visitor.divider(key);
+        if (pointer > PAGE.end) visitor.divider(page, node + NODE.key, keyEnd);
         rowCount += this.visit(page.readUIntLE(node, 6), height - 1, visitor);
       } else {
-        visitor.row(key, this.valueOf(page, node, key.length));
+        this.visitRow(page, node, keyEnd, visitor);
         rowCount++;
       }
     }
     return rowCount;
   }
 
-  private valueOf(page: Buffer, node: number, keyBytes: number): Buffer {
-    const start = node + NODE.key + keyBytes;
+  private visitRow(page: Buffer, node: number, keyEnd: number, visitor: TreeVisitor): void {
     const length = page.readUInt32LE(node);
     const flags = page.readUInt16LE(node + NODE.flags);
-    if (flags === 0) return within(page, start, length);
+    if (flags === 0) {
+      expect(keyEnd + length <= page.length);
+      visitor.row(page, node + NODE.key, keyEnd, keyEnd + length);
+      return;
+    }
     expect(flags === BIG_VALUE_FLAG);
-    const big = within(page, start, BIG.end);
+    const big = within(page, keyEnd, BIG.end);
     const count = Number(big.readBigUInt64LE(BIG.pages));
-    const pages = this.read(Number(big.readBigUInt64LE(BIG.page)), count, PAGE_FLAG.overflow);
+    const pages = this.read(Number(big.readBigUInt64LE(BIG.page)), count, 0);
     expect(pages.readUInt32LE(PAGE.overflowPages) === count);
-    return within(pages, PAGE.end, length);
+    visitor.row(page, node + NODE.key, keyEnd, keyEnd, within(pages, PAGE.end, length));
   }
 
-  private read(first: number, count: number, kind: number): Buffer {
+  private read(first: number, count: number, height: number): Buffer {
+    const kind = height > 1 ? PAGE_FLAG.branch : height === 1 ? PAGE_FLAG.leaf : PAGE_FLAG.overflow;
     const { pageBytes, lastPage, transaction } = this.meta;
     if (first + count > this.used.length && first + count <= lastPage + 1)
       throw new DamagedStore(`it was cut short: ${this.fileBytes} bytes of ${(lastPage + 1) * pageBytes}`);
     const marks = this.used.subarray(first, first + count);
     expect(count > 0 && marks.length === count && !marks.includes(1));
     marks.fill(1);
-    const bytes = bytesAt(this.descriptor, first * pageBytes, count * pageBytes);
+    const length = count * pageBytes;
+    if (length > (this.buffers[height]?.length ?? 0)) this.buffers[height] = Buffer.alloc(length);
+    const bytes = this.buffers[height]!.subarray(0, length);
+    expect(readSync(this.descriptor, bytes, 0, length, first * pageBytes) === length);
     expect(bytes.readBigUInt64LE(PAGE.number) === BigInt(first) && bytes[PAGE.flags] === kind);
     // LMDB would take a page of a later transaction for its own, and write to the read-only map.
     expect(bytes.readBigUInt64LE(PAGE.transaction) <= transaction);
