@@ -6,6 +6,9 @@ import { ALL_AFTER, type Key } from '../state/values.ts';
 
 export const BLOCK_ENTRIES_MAX = 128;
 const BRANCH_CHILDREN_MAX = 16;
+/** Nodes of a new tree have room for more. */
+export const PLANTED_ENTRIES = 96;
+const PLANTED_CHILDREN = 12;
 const NO_REVISION = -1;
 
 export type TreeNode = Block | Branch;
@@ -107,6 +110,17 @@ export class Branch extends Summary {
 export class BlockTree {
   /** Only the first block may be empty. */
   root: TreeNode = new Block('' as Key);
+
+  /** Replaces all blocks. @param nodes in key order, and not none */
+  plant(nodes: TreeNode[]): void {
+    nodes[0]!.from = '' as Key;
+    this.root = nodes[0]!;
+    if (nodes.length === 1) return;
+    const branches: Branch[] = [];
+    for (let at = 0; at < nodes.length; at += PLANTED_CHILDREN)
+      branches.push(new Branch(nodes[at]!.from).adopt(nodes.slice(at, at + PLANTED_CHILDREN)));
+    this.plant(branches);
+  }
 
   blockOf(key: Key): Block {
     let node = this.root;

@@ -9,7 +9,7 @@
  */
 import type { Key } from '../state/values.ts';
 import { type CellAddress, type CellPage, type Cells, cellOf } from './cells.ts';
-import { type PackedKey, unpackKey } from './packed-key.ts';
+import { comparePacked, type PackedKey, packedWord, unpackKey } from './packed-key.ts';
 
 /** An entry begins with three numbers. */
 const REVISION = 0;
@@ -35,6 +35,17 @@ export interface ChangePlace {
 /** Negative if the key comes before that of the entry. */
 export function compareWithEntry(key: PackedKey, cells: Cells, address: CellAddress): number {
   return key.compare(cells.pageOf(address).words, 2 * cellOf(address) + KEY);
+}
+
+export function compareEntries(cells: Cells, one: CellAddress, other: CellAddress): number {
+  const oneStart = 2 * cellOf(one) + KEY;
+  const otherStart = 2 * cellOf(other) + KEY;
+  return comparePacked(cells.pageOf(one).words, oneStart, cells.pageOf(other).words, otherStart);
+}
+
+/** A word of the entry's packed key. */
+export function keyWordOf(cells: Cells, address: CellAddress, at: number): number {
+  return packedWord(cells.pageOf(address).words, 2 * cellOf(address) + KEY, at);
 }
 
 /** Valid until compaction removes its key. */

@@ -7,6 +7,7 @@
  * `deleteAll` and `deleteEach` only mark blocks. The entries of a marked block get their tombstones before the next one of them is read.
  */
 import { assert } from '@synod/consensus';
+import type { LoadSteps } from '../state/load-steps.ts';
 import type { Key, KeySpan } from '../state/values.ts';
 import {
   BLOCK_ENTRIES_MAX,
@@ -17,6 +18,7 @@ import {
   childrenIn,
   endOf,
   liesWithin,
+  PLANTED_ENTRIES,
   type TreeNode,
 } from './block-tree.ts';
 import { type CellAddress, Cells, NO_ADDRESS } from './cells.ts';
@@ -24,6 +26,7 @@ import { compareWithEntry, KeyEntry } from './key-entry.ts';
 import { PackedKey } from './packed-key.ts';
 
 const CACHE_SLOTS_A_KEY_MIN = 2;
+const BLOCKS_A_STEP = 128;
 /** As a revision: after all changes. */
 const LATEST = Number.POSITIVE_INFINITY;
 
@@ -52,7 +55,7 @@ export interface KeyCount {
 }
 
 export class KeyIndex {
-  private readonly cells = new Cells();
+  private readonly cells: Cells;
   private readonly tree = new BlockTree();
   /** Its length is a power of two. */
   private cache = new Uint32Array(16);
@@ -67,6 +70,24 @@ export class KeyIndex {
   withHistoryCount = 0;
   /** Entries, including those of deleted keys. */
   size = 0;
+
+  constructor(cells = new Cells()) {
+    this.cells = cells;
+  }
+
+  /** @param addresses of all entries in `cells`, in key order */
+  static *ofSorted(cells: Cells, addresses: Uint32Array): LoadSteps<KeyIndex> {
+    const index = new KeyIndex(cells);
+    const blocks: Block[] = [];
+    for (let at = 0; at < addresses.length; at += PLANTED_ENTRIES) {
+      blocks.push(index.newBlock(addresses.subarray(at, at + PLANTED_ENTRIES)));
+      if (blocks.length % BLOCKS_A_STEP === 0) yield;
+    }
+    if (blocks.length > 0) index.tree.plant(blocks);
+    index.size = addresses.length;
+    index.growCache();
+    return index;
+  }
 
   /** Keys that exist now. */
   get liveCount(): number {
@@ -301,9 +322,27 @@ export class KeyIndex {
     block.addresses.copyWithin(position + 1, position, block.size++);
     block.addresses[position] = address;
     this.soughtPlace = undefined;
-    if (CACHE_SLOTS_A_KEY_MIN * ++this.size > this.cache.length)
-      this.cache = new Uint32Array(2 * this.cache.length);
+    this.size++;
+    this.growCache();
     if (block.size === BLOCK_ENTRIES_MAX) this.split(block);
+  }
+
+  private growCache(): void {
+    const slots = CACHE_SLOTS_A_KEY_MIN * this.size;
+    if (slots > this.cache.length) this.cache = new Uint32Array(2 ** Math.ceil(Math.log2(slots)));
+  }
+
+  /** Of entries that are new to this index. */
+  private newBlock(addresses: Uint32Array): Block {
+    const block = new Block(this.entryAt(addresses[0]!).key);
+    block.addresses.set(addresses);
+    for (; block.size < addresses.length; block.size++) {
+      const entry = this.entryAt(addresses[block.size]!);
+      block.include(Number(entry.isAlive), entry.revision);
+      if (entry.hasHistory) this.queueForCompaction(entry);
+    }
+    block.lastTurnover = block.lastChange;
+    return block;
   }
 
   private split(lower: Block): void {

@@ -4,10 +4,10 @@
  */
 import { assert, type LogIndex, logIndex, unreachable } from '@synod/consensus';
 import type { Rights } from '../auth/rights.ts';
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, BackendReader } from '../backend/backend.ts';
 import { APPLY_LIMITS, ApplyMeter } from '../state/apply-meter.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
-import { readMeta } from '../state/meta-row.ts';
+import { atOnce, type LoadSteps } from '../state/load-steps.ts';
 import type { StateHash } from '../state/state-hash.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
 import {
@@ -20,6 +20,7 @@ import {
   revision as toRevision,
 } from '../state/values.ts';
 import { CompactionSweep } from './compaction-sweep.ts';
+import { deriveKeyspace } from './derived-keyspace.ts';
 import { KeyspaceHistory, type WatchHistory } from './history.ts';
 import type {
   KeyspaceCommand,
@@ -37,14 +38,7 @@ import { KeyspaceRights, type LeaseKeys } from './keyspace-rights.ts';
 import type { LateTombstones } from './late-tombstones.ts';
 import { rangeAt, rangePage } from './range.ts';
 import { tombstone } from './row.ts';
-import {
-  FIRST_REVISION,
-  KeyspaceStore,
-  type KeyspaceTally,
-  type LeaseAttachments,
-  NEVER_COMPACTED,
-  type SessionLocks,
-} from './store.ts';
+import { KeyspaceStore, type KeyspaceTally, type LeaseAttachments, type SessionLocks } from './store.ts';
 import { runTransaction } from './transaction.ts';
 import { KeyspaceWrite, putFailure } from './write.ts';
 
@@ -104,9 +98,16 @@ export class Keyspace implements ModuleState<KeyspaceCommand, KeyspaceResult> {
   }
 
   load(): void {
-    const meta = readMeta(this.store.backend);
-    this.store.load(toRevision(meta?.revision ?? FIRST_REVISION), meta?.compactedTo ?? NEVER_COMPACTED);
-    this.compaction.restart();
+    this.store.unload();
+    atOnce(this.prepareLoad(this.store.backend))();
+  }
+
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const derived = yield* deriveKeyspace(rows);
+    return () => {
+      this.store.load(derived);
+      this.compaction.restart();
+    };
   }
 
   /** The current record of a key, while no entry is partly applied or inside one. */

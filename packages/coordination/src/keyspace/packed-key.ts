@@ -30,16 +30,30 @@ export class PackedKey {
 
   /** Negative if this key comes before the one that begins at `words[start]`, and 0 if they are equal. */
   compare(words: Uint32Array, start: number): number {
-    const own = this.words;
-    const shared = Math.min(this.wordCount, wordCountOf(words[start]!));
-    for (let at = 1; at < shared; at++)
-      if (own[at] !== words[start + at]) return own[at]! < words[start + at]! ? -1 : 1;
-    return own[0]! - words[start]!;
+    return comparePacked(this.words, 0, words, start);
   }
 
   copyTo(words: Uint32Array, start: number): void {
     for (let at = 0; at < this.wordCount; at++) words[start + at] = this.words[at]!;
   }
+}
+
+export function comparePacked(
+  one: Uint32Array,
+  oneStart: number,
+  other: Uint32Array,
+  otherStart: number,
+): number {
+  const shared = wordCountOf(Math.min(one[oneStart]!, other[otherStart]!));
+  for (let at = 1; at < shared; at++)
+    if (one[oneStart + at] !== other[otherStart + at])
+      return one[oneStart + at]! < other[otherStart + at]! ? -1 : 1;
+  return one[oneStart]! - other[otherStart]!;
+}
+
+/** 0 after the last word. */
+export function packedWord(words: Uint32Array, start: number, at: number): number {
+  return at < wordCountOf(words[start]!) ? words[start + at]! : 0;
 }
 
 export function unpackKey(words: Uint32Array, start: number): Key {

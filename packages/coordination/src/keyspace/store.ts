@@ -5,6 +5,7 @@
 
 import { assert } from '@synod/consensus';
 import { type Backend, TABLE } from '../backend/backend.ts';
+import type { SortedKeys } from '../order/sorting.ts';
 import { TextMap } from '../state/text-map.ts';
 import {
   isWithin,
@@ -20,19 +21,22 @@ import {
 import type { ChangePlace, KeyEntry } from './key-entry.ts';
 import { KeyIndex, type WideSpan } from './key-index.ts';
 import { LateTombstones } from './late-tombstones.ts';
-import {
-  decodeRow,
-  encodeRecordRow,
-  encodeTombstoneRow,
-  placeOfRowKey,
-  type RevisionRow,
-  rowKey,
-} from './row.ts';
+import { decodeRow, encodeRecordRow, encodeTombstoneRow, type RevisionRow, rowKey } from './row.ts';
 
 /** The revision of an empty keyspace, as in etcd. The first change makes revision 2. */
 export const FIRST_REVISION: Revision = toRevision(1);
 
 export const NEVER_COMPACTED = -1;
+
+/** What the keyspace keeps in memory of its rows. */
+export interface DerivedKeyspace {
+  readonly revision: Revision;
+  readonly compactedTo: number;
+  readonly index: KeyIndex;
+  readonly leaseOfKey: TextMap<Key, LeaseId>;
+  readonly keysOfLease: ReadonlyMap<LeaseId, SortedKeys>;
+  readonly sessionOfKey: TextMap<Key, SessionId>;
+}
 
 export class KeyspaceStore {
   readonly backend: Backend;
@@ -45,10 +49,10 @@ export class KeyspaceStore {
   readonly tally = new KeyspaceTally();
   private readonly leases: LeaseAttachments;
   /** Only keys that have a lease. Derived from the rows. */
-  private readonly leaseOfKey = new TextMap<Key, LeaseId>();
+  private leaseOfKey = new TextMap<Key, LeaseId>();
   private readonly sessions: SessionLocks;
   /** Only keys whose lock is held. Derived from the rows. */
-  private readonly sessionOfKey = new TextMap<Key, SessionId>();
+  private sessionOfKey = new TextMap<Key, SessionId>();
   /** The current revision. Monotonic. Durable in the machine's meta row. */
   revision: Revision = FIRST_REVISION;
   /**
@@ -78,30 +82,27 @@ export class KeyspaceStore {
     return toRevision(Math.max(this.compactedTo, 0));
   }
 
-  /** Builds the index from the rows, at the start and after a restore. @throws MalformedBytes */
-  load(revision: Revision, compactedTo: number): void {
+  /** Takes the state of the backend's rows, at the start and after a restore. */
+  load({ revision, compactedTo, index, leaseOfKey, keysOfLease, sessionOfKey }: DerivedKeyspace): void {
     this.loads++;
     this.removeRowsAbove(revision);
-    this.index = new KeyIndex();
-    this.tombstones = new LateTombstones(this.backend, this.index);
+    this.index = index;
+    this.tombstones = new LateTombstones(this.backend, index);
     this.revision = revision;
     this.indexRevision = revision;
     this.compactedTo = compactedTo;
     this.compactedBefore = compactedTo;
+    this.leaseOfKey = leaseOfKey;
+    this.sessionOfKey = sessionOfKey;
+    for (const [lease, keys] of keysOfLease) this.leases.attachAll(lease, keys);
+    for (const [key, session] of sessionOfKey) this.sessions.locked(session, key);
+  }
+
+  /** Lets go of the index, so that the memory need not hold it beside the next one. `load` follows in the same turn. */
+  unload(): void {
+    this.index = new KeyIndex();
+    this.tombstones = new LateTombstones(this.backend, this.index);
     this.leaseOfKey.clear();
-    this.sessionOfKey.clear();
-    for (const { key, value } of this.backend.scan(TABLE.revisions, { borrowed: true })) {
-      const place = placeOfRowKey(key);
-      const row = decodeRow(place.revision, value);
-      this.index.change(row.key, place.revision, place.sub, row.version, row.createRevision);
-      if (row.lease !== NO_LEASE) this.leaseOfKey.set(row.key, row.lease);
-      else if (this.leaseOfKey.size > 0) this.leaseOfKey.delete(row.key);
-      const session = row.lock?.session ?? NO_SESSION;
-      if (session !== NO_SESSION) this.sessionOfKey.set(row.key, session);
-      else if (this.sessionOfKey.size > 0) this.sessionOfKey.delete(row.key);
-    }
-    for (const [key, lease] of this.leaseOfKey) this.leases.attach(lease, key);
-    for (const [key, session] of this.sessionOfKey) this.sessions.locked(session, key);
   }
 
   hasLease(id: LeaseId): boolean {
@@ -221,6 +222,8 @@ export class KeyspaceStore {
 export interface LeaseAttachments {
   has(id: LeaseId): boolean;
   attach(id: LeaseId, key: Key): void;
+  /** For a lease without keys. */
+  attachAll(id: LeaseId, keys: SortedKeys): void;
   detach(id: LeaseId, key: Key): void;
 }
 

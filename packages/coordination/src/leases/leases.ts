@@ -6,10 +6,11 @@
 
 import { assert, unreachable } from '@synod/consensus';
 import type { Rights } from '../auth/rights.ts';
-import { type Backend, TABLE } from '../backend/backend.ts';
+import { type Backend, type BackendReader, TABLE } from '../backend/backend.ts';
 import { LEASE_TTL_SECONDS_MAX } from '../limits.ts';
-import { NO_KEYS, type ReadonlySortedKeys, SortedKeys } from '../order/sorting.ts';
+import { NO_KEYS, type ReadonlySortedKeys, SortedKeys, sortedInSteps } from '../order/sorting.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
+import { atOnce, eachRow, type LoadSteps, ROWS_A_STEP } from '../state/load-steps.ts';
 import type { LeaseChange } from '../state/state-changes.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
 import { type Key, type LeaseId, NO_LEASE } from '../state/values.ts';
@@ -60,7 +61,7 @@ export class Leases implements ModuleState<LeaseCommand, LeaseResult> {
   private readonly rights: Rights;
   private readonly dependents: LeaseDependents[] = [];
   /** In the order of grants. Durable except for the attached keys. */
-  private readonly leases = new Map<LeaseId, Lease>();
+  private leases = new Map<LeaseId, Lease>();
   /** The highest epoch from which a lease clock's command was applied. Monotonic. Durable. Written by `admitClock`. */
   private clockEpoch = 0;
   /** The last checkpoint of that epoch. Monotonic within the epoch. Durable. Written by `admitClock` and `checkpoint`. */
@@ -91,23 +92,25 @@ export class Leases implements ModuleState<LeaseCommand, LeaseResult> {
    */
   load(): void {
     this.leases.clear();
-    this.clockEpoch = 0;
-    this.clockSequence = 0;
-    this.grantNumber = 0;
+    atOnce(this.prepareLoad(this.backend))();
+  }
+
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    let counters = { clockEpoch: 0, clockSequence: 0, grantNumber: 0 };
     const loaded: Lease[] = [];
-    for (const { key, value } of this.backend.scan(TABLE.leases, {})) {
-      if (key.length === COUNTERS_ROW_KEY.length) {
-        const counters = decodeCounters(value);
-        this.clockEpoch = counters.clockEpoch;
-        this.clockSequence = counters.clockSequence;
-        this.grantNumber = counters.grantNumber;
-        continue;
-      }
-      const id = leaseIdOfRowKey(key);
-      loaded.push({ id, ...decodeLeaseRow(value), keys: undefined });
-    }
-    for (const lease of loaded.sort((a, b) => a.grantNumber - b.grantNumber))
-      this.leases.set(lease.id, lease);
+    yield* eachRow(rows, TABLE.leases, ({ key, value }) => {
+      if (key.length === COUNTERS_ROW_KEY.length) counters = decodeCounters(value);
+      else loaded.push({ id: leaseIdOfRowKey(key), ...decodeLeaseRow(value), keys: undefined });
+    });
+    const leases = new Map<LeaseId, Lease>();
+    for (const lease of yield* sortedInSteps(loaded, (a, b) => a.grantNumber - b.grantNumber))
+      if (leases.set(lease.id, lease).size % ROWS_A_STEP === 0) yield;
+    return () => {
+      this.leases = leases;
+      this.clockEpoch = counters.clockEpoch;
+      this.clockSequence = counters.clockSequence;
+      this.grantNumber = counters.grantNumber;
+    };
   }
 
   apply(entry: EntryInProgress, command: LeaseCommand): LeaseResult {
@@ -245,6 +248,13 @@ export class Leases implements ModuleState<LeaseCommand, LeaseResult> {
     assert(lease !== undefined, `the lease ${id} exists when a key is attached to it`);
     lease.keys ??= new SortedKeys();
     lease.keys.add(key);
+  }
+
+  /** Gives a loaded lease its keys. */
+  attachAll(id: LeaseId, keys: SortedKeys): void {
+    const lease = this.leases.get(id);
+    assert(lease !== undefined, `the lease ${id} exists when its keys are loaded`);
+    lease.keys = keys;
   }
 
   /** Detaches a key that was deleted or written with another lease. The lease may have ended already. */

@@ -4,7 +4,7 @@ import type { BackendReader, Row, Table } from '../backend/backend.ts';
 /** Yields after about a millisecond of work. */
 export type LoadSteps<Result = void> = Generator<void, Result>;
 
-const ROWS_A_STEP = 1_024;
+export const ROWS_A_STEP = 1_024;
 
 /** Visits the rows of a table in order. Their bytes are valid only until the next read. */
 export function* eachRow(rows: BackendReader, table: Table, visit: (row: Row) => void): LoadSteps {

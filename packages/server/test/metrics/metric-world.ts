@@ -27,6 +27,7 @@ export function metricWorld() {
       deletions: 14,
       transactions: 15,
       rowsCompacted: 16,
+      runsCompacted: 0,
       compactions: 17,
     } satisfies KeyspaceTally,
     leasesRenewed: 18,

@@ -8,7 +8,7 @@ import { placeOfRowKey } from '../../../src/keyspace/row.ts';
 import { KeyspaceStore } from '../../../src/keyspace/store.ts';
 import { key, NO_LEASE, revision } from '../../../src/state/values.ts';
 
-const noLeases = { has: () => false, attach: () => {}, detach: () => {} };
+const noLeases = { has: () => false, attach: () => {}, attachAll: () => {}, detach: () => {} };
 const noSessions = { locked: () => {}, unlocked: () => {} };
 
 /** Puts every key, deletes it again, and compacts above. */

@@ -1,0 +1,53 @@
+/** Reads all rows of the keyspace, and derives from them what it keeps in memory. */
+import { type BackendReader, TABLE } from '../backend/backend.ts';
+import { SortedKeys } from '../order/sorting.ts';
+import { type LoadSteps, ROWS_A_STEP } from '../state/load-steps.ts';
+import { readMeta } from '../state/meta-row.ts';
+import { TextMap } from '../state/text-map.ts';
+import {
+  type Key,
+  type LeaseId,
+  NO_LEASE,
+  NO_SESSION,
+  type SessionId,
+  revision as toRevision,
+} from '../state/values.ts';
+import { IndexBuilder } from './index-builder.ts';
+import { decodeRow, placeOfRowKey, rowKey } from './row.ts';
+import { type DerivedKeyspace, FIRST_REVISION, NEVER_COMPACTED } from './store.ts';
+
+/** Ignores rows above the revision, which went ahead of a commit that never ended. @throws MalformedBytes */
+export function* deriveKeyspace(rows: BackendReader): LoadSteps<DerivedKeyspace> {
+  const { revision = FIRST_REVISION, compactedTo = NEVER_COMPACTED } = readMeta(rows) ?? {};
+  const builder = new IndexBuilder();
+  const leaseOfKey = new TextMap<Key, LeaseId>();
+  const sessionOfKey = new TextMap<Key, SessionId>();
+  let count = 0;
+  for (const { key, value } of rows.scan(TABLE.revisions, { to: rowKey(revision + 1, 0), borrowed: true })) {
+    const place = placeOfRowKey(key);
+    const row = decodeRow(place.revision, value);
+    builder.add(row, place.sub);
+    if (row.lease !== NO_LEASE) leaseOfKey.set(row.key, row.lease);
+    else if (leaseOfKey.size > 0) leaseOfKey.delete(row.key);
+    const session = row.lock?.session ?? NO_SESSION;
+    if (session !== NO_SESSION) sessionOfKey.set(row.key, session);
+    else if (sessionOfKey.size > 0) sessionOfKey.delete(row.key);
+    if (builder.isFull) yield* builder.grow();
+    if (++count % ROWS_A_STEP === 0) yield;
+  }
+  const index = yield* builder.finish();
+  const keysOfLease = yield* keysByLease(leaseOfKey);
+  return { revision: toRevision(revision), compactedTo, index, leaseOfKey, keysOfLease, sessionOfKey };
+}
+
+function* keysByLease(leaseOfKey: TextMap<Key, LeaseId>): LoadSteps<Map<LeaseId, SortedKeys>> {
+  const keysOfLease = new Map<LeaseId, SortedKeys>();
+  let count = 0;
+  for (const [key, lease] of leaseOfKey) {
+    const keys = keysOfLease.get(lease) ?? new SortedKeys();
+    keysOfLease.set(lease, keys);
+    keys.add(key);
+    if (++count % ROWS_A_STEP === 0) yield;
+  }
+  return keysOfLease;
+}
