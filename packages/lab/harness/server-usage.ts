@@ -56,3 +56,8 @@ export function residentBytes(processIds: readonly number[]): number {
   }
   return kibibytes * 1024;
 }
+
+/** What the process has passed to system calls that write, to files and to sockets. */
+export function writtenBytes(processId: number): number {
+  return Number(/^wchar: (\d+)/m.exec(readFileSync(`/proc/${processId}/io`, 'utf8'))![1]);
+}

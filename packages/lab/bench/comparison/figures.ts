@@ -21,6 +21,7 @@ export interface ComparedFigure extends FigureOfPeer, Record<Side, number> {
 export class Figures {
   private readonly byTitle = new Map<string, { kind: FigureOfPeer; values: Record<Side, number[]> }>();
 
+  /** @param value NaN if the peer could not do the work */
   add(side: Side, kind: FigureOfPeer, value: number): void {
     const key = `${kind.peerName} ${kind.title}`;
     const figure = this.byTitle.get(key) ?? { kind, values: { raft: [], paxos: [], peer: [], before: [] } };
@@ -33,9 +34,10 @@ export class Figures {
       ...kind,
       raft: median(values.raft),
       paxos: median(values.paxos),
-      peer: median(values.peer),
+      peer: median(values.peer.filter((value) => !Number.isNaN(value))),
       before: median(values.before),
-      goal: GOALS[kind.peerName]?.[kind.title],
+      // A goal that is a ratio says nothing if the peer has failed.
+      goal: Number.isNaN(values.peer[0]) ? undefined : GOALS[kind.peerName]?.[kind.title],
     }));
   }
 }

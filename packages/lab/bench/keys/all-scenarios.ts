@@ -9,9 +9,10 @@ import { postgres } from '../postgres/scenario.ts';
 import { queues } from '../queues/elasticmq.ts';
 import { jobs } from '../queues/jobs.ts';
 import { znodes, zookeeper } from '../zookeeper/scenarios.ts';
-import { catchUp, snapshot } from './etcd-tools/bulk.ts';
+import { compaction, snapshot } from './etcd-tools/bulk.ts';
 import { firstMinute } from './etcd-tools/first-minute.ts';
 import { observers } from './etcd-tools/observers.ts';
+import { catchUp, smallKeys } from './etcd-tools/recovery.ts';
 import { ETCD_SCENARIOS } from './etcd-tools/scenarios.ts';
 import { kubernetes, largeKubernetes, secure } from './etcd-tools/secure.ts';
 
@@ -21,7 +22,9 @@ export const SCENARIOS: Readonly<Record<string, BenchScenario>> = {
   'kubernetes-150000': largeKubernetes,
   'first-minute': firstMinute,
   snapshot,
+  compaction,
   'catch-up': catchUp,
+  'small-keys': smallKeys,
   backup,
   jobs,
   uploads: threeCopies,

@@ -26,6 +26,8 @@ export class Writer {
   private readonly members: readonly MemberProcess[];
   private readonly channels: GrpcChannel[];
   private readonly timeoutMs: number;
+  /** Each lane rests for this time after a put. */
+  private readonly pauseMs: number | undefined;
   private started = 0;
   private stopping = false;
   private readonly lanes: Promise<void>[];
@@ -34,8 +36,9 @@ export class Writer {
 
   constructor(
     members: readonly MemberProcess[],
-    options: { prefix: string; inFlight: number; timeoutMs?: number },
+    options: { prefix: string; inFlight: number; timeoutMs?: number; pauseMs?: number },
   ) {
+    this.pauseMs = options.pauseMs;
     this.timeoutMs = options.timeoutMs ?? PUT_TIMEOUT_MS;
     this.members = members;
     this.prefix = options.prefix;
@@ -64,6 +67,7 @@ export class Writer {
       }
       if (!this.channels[at]!.isOpen) this.channels[at] = new GrpcChannel(this.members[at]!);
       await this.putOnce(this.channels[at]!);
+      if (this.pauseMs !== undefined) await sleep(this.pauseMs);
     }
   }
 
