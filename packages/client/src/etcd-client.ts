@@ -21,7 +21,7 @@ import { neededRights } from './needed-rights.ts';
 import type { MessageType, PartialMessage } from './protobuf/message-type.ts';
 import { ProtobufReader } from './protobuf/reader.ts';
 import { ProtobufWriter } from './protobuf/writer.ts';
-import { HAS_OTHERS_HEADER, RPC, type Rpc } from './rpc.ts';
+import { CATCHING_UP_TEXT, HAS_OTHERS_HEADER, RPC, type Rpc } from './rpc.ts';
 import { type Credentials, LOCAL_SIGN_IN_HEADER, LOCAL_TOKEN_PREFIX, SignIn } from './sign-in.ts';
 import { SilenceCheck } from './silence-check.ts';
 
@@ -196,7 +196,8 @@ export class EtcdClient {
       }
       const { status, isUnsent } = outcome;
       if (this.signIn.hasEnded(token, status.text)) continue;
-      const isUndone = isUnsent || status.text === NO_LEADER_TEXT || NO_GROUP_LEADER_TEXT.test(status.text);
+      const isNotReady = status.text === NO_LEADER_TEXT || status.text === CATCHING_UP_TEXT;
+      const isUndone = isUnsent || isNotReady || NO_GROUP_LEADER_TEXT.test(status.text);
       wasSent ||= !isUndone;
       const mayRetry =
         status.code === STATUS.unavailable &&
@@ -214,7 +215,7 @@ export class EtcdClient {
         if (status.code === STATUS.permissionDenied) failure.needs = this.needs(rpc, request as object);
         throw failure;
       }
-      const staysHere = !hasOthers && status.text === NO_LEADER_TEXT;
+      const staysHere = !hasOthers && isNotReady;
       if (!staysHere) this.connection.leave(channel);
       await this.clock.pause(delayMs, this.connection.closed);
       if (deadline !== undefined && this.left(deadline) < delayMs) earlier = status;

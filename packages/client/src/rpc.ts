@@ -59,6 +59,10 @@ function rpc<Home extends string, Request extends LocalName<Home>, Response exte
 /** The client has other endpoints. So a member that still catches up refuses the call, instead of holding it. */
 export const HAS_OTHERS_HEADER = 'synod-has-others';
 
+/** With UNAVAILABLE. Clients compare the whole text, because they may then send even a write again. */
+export const CATCHING_UP_TEXT =
+  'synod: this member is catching up from a snapshot, and has not processed the request: send it to another member, or again later';
+
 /** By the name that programs use, in the order of etcd's definitions. */
 export const RPC = {
   range: rpc('etcdserverpb.KV/Range', 'RangeRequest', 'RangeResponse', ['/v3/kv/range'], 'repeatable'),

@@ -231,6 +231,7 @@ export class CoordinationMember implements OutputReceivers {
     }
     this.replica.tick();
     this.leaderlessTicks = this.leader === undefined ? this.leaderlessTicks + 1 : 0;
+    this.service.tick(this.replica.activity);
     this.proposals.tick();
     this.calls.tick();
     this.leaderCalls.tick();
@@ -367,9 +368,8 @@ export class CoordinationMember implements OutputReceivers {
   }
 
   private isLinked(member: string): boolean {
-    return this.parts
-      .peers()
-      .some(({ peer, connectedSinceMs }) => peer === member && connectedSinceMs !== undefined);
+    const peers = this.parts.peers();
+    return peers.some(({ peer, connectedSinceMs }) => peer === member && connectedSinceMs !== undefined);
   }
 
   /** What an observer proposes before it is enrolled counts as lost, and is submitted again. */

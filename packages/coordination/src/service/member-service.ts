@@ -7,6 +7,7 @@ import {
   type MemberId,
   type Proposals,
   type ReadBarrierFailure,
+  type ReplicaActivity,
   type ReplicaApi,
 } from '@synod/consensus';
 import { type Alarm, isNamedCorrupt } from '../alarms/alarm.ts';
@@ -114,6 +115,7 @@ export class MemberService implements CoordinationService {
   /** The epoch that the replica reported last. Monotonic. */
   term = 0;
   isLearner = false;
+  isTakingSnapshot = false;
 
   constructor(parts: MemberServiceParts) {
     this.parts = parts;
@@ -152,6 +154,11 @@ export class MemberService implements CoordinationService {
 
   get pendingCount(): number {
     return this.parts.proposals.pendingCount;
+  }
+
+  /** Every call asks for this, so it is computed once a tick. */
+  tick({ receivingSnapshotFrom, isRestoring }: ReplicaActivity): void {
+    this.isTakingSnapshot = isRestoring || receivingSnapshotFrom !== undefined;
   }
 
   /** The replica's role, leader or epoch changed. */

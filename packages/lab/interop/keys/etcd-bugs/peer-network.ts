@@ -25,9 +25,15 @@ export class PeerNetwork {
     for (const { near, far } of this.cutOff(member)) for (const socket of [near, far]) socket.cork();
   }
 
+  /** Until `heal`, each new connection stalls after so many bytes. So a snapshot stays under way, while heartbeats pass. */
+  stallAfter(bytes: number): void {
+    for (const relay of this.relays) relay.bytesMax = bytes;
+  }
+
   heal(): void {
     for (const relay of this.relays) {
       relay.isolated = undefined;
+      relay.bytesMax = Number.POSITIVE_INFINITY;
       for (const { near, far } of relay.links) for (const socket of [near, far]) socket.uncork();
     }
   }
@@ -45,6 +51,7 @@ export class PeerNetwork {
 
 class MemberRelay extends Relay {
   isolated: MemberProcess | undefined;
+  bytesMax = Number.POSITIVE_INFINITY;
   private readonly callee: MemberProcess;
 
   constructor(callee: MemberProcess) {
@@ -57,7 +64,18 @@ class MemberRelay extends Relay {
   }
 
   protected override accept(near: Socket): RelayedLink | undefined {
-    return this.isCut(near) ? void near.destroy() : super.accept(near);
+    const link = this.isCut(near) ? void near.destroy() : super.accept(near);
+    if (link !== undefined && Number.isFinite(this.bytesMax)) {
+      this.limit(near, link.far);
+      this.limit(link.far, near);
+    }
+    return link;
+  }
+
+  private limit(from: Socket, to: Socket): void {
+    from.on('data', () => {
+      if (from.bytesRead > this.bytesMax && to.writableCorked === 0) to.cork();
+    });
   }
 
   /** An orderly end would deliver what `delay` holds back. */

@@ -5,14 +5,18 @@
  *
  * Without a leader the gate opens after three election timeouts. So a member of a cluster that lost its majority still answers
  * serializable reads and can be backed up. A managed member whose state does not have authentication yet stays closed (MC8).
+ *
+ * Later, calls that need the log wait here too while the member takes a snapshot. If a snapshot takes long, the calls that wait are
+ * refused. None of them has been forwarded, so their clients may send even a write to another member.
  */
-import { HAS_OTHERS_HEADER } from '@synod/client/rpc.ts';
+import { HAS_OTHERS_HEADER, RPC } from '@synod/client/rpc.ts';
 import type { CoordinationService, LeaderListener } from '@synod/coordination/service/service-api.ts';
 import { SYSTEM_CLOCK, type Timer, type TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { ETCD_ERRORS } from './calls/error-table.ts';
 import { requiresLeader } from './calls/etcd-context.ts';
-import { ELECTION_TIMEOUTS_WITHOUT_LEADER } from './calls/limits.ts';
-import type { CallMetadata, FailingCall, RpcMethod, RpcTable } from './calls/rpc.ts';
+import { ELECTION_TIMEOUTS_WITHOUT_LEADER, SEND_ON_INTERVAL_MS } from './calls/limits.ts';
+import type { CallMetadata, FailingCall, RpcMethod, RpcTable, UnaryCall } from './calls/rpc.ts';
+import { CatchingUp, type CatchingUpParts, needsCurrentState, sendOn } from './catching-up.ts';
 import { WaitingStream } from './waiting-stream.ts';
 
 /** These tell how far a start has come. */
@@ -20,8 +24,12 @@ const ALWAYS_ANSWERED = /^\/(grpc\.health\.v1\.Health\/|etcdserverpb\.Maintenanc
 
 type Leaders = Pick<
   CoordinationService,
-  'hasLeader' | 'authEnabled' | 'addLeaderListener' | 'removeLeaderListener'
->;
+  'hasLeader' | 'isLearner' | 'authEnabled' | 'addLeaderListener' | 'removeLeaderListener'
+> &
+  CatchingUpParts['service'];
+
+/** Ends the wait of a call. */
+type Release = (how: 'serve' | 'sendOn') => void;
 
 export class StartGate implements LeaderListener {
   private readonly service: Leaders;
@@ -29,7 +37,10 @@ export class StartGate implements LeaderListener {
   private readonly isManaged: boolean;
   /** Monotonic. */
   private isOpen = false;
-  private waiting: (() => void)[] = [];
+  private readonly waiting: Release[] = [];
+  private readonly catchingUp: CatchingUp;
+  /** Runs while calls wait. */
+  private sendOnTimer: Timer | undefined;
   /** Runs while no leader is known and the gate is closed. */
   private timer: Timer | undefined;
   private readonly clock: TimerClock;
@@ -42,6 +53,15 @@ export class StartGate implements LeaderListener {
     this.isManaged = options.isManaged === true;
     this.clock = options.clock ?? SYSTEM_CLOCK;
     this.timeoutMs = ELECTION_TIMEOUTS_WITHOUT_LEADER * options.electionTimeoutMs;
+    const ended = (): void => {
+      if (this.isOpen) this.release('serve');
+    };
+    this.catchingUp = new CatchingUp({
+      service,
+      clock: this.clock,
+      electionTimeoutMs: options.electionTimeoutMs,
+      ended,
+    });
     service.addLeaderListener(this);
     this.leaderKnown(service.hasLeader);
   }
@@ -49,7 +69,10 @@ export class StartGate implements LeaderListener {
   /** Puts the calls behind the gate. */
   guard(methods: RpcTable): RpcTable {
     return new Map(
-      [...methods].map(([path, method]) => [path, ALWAYS_ANSWERED.test(path) ? method : this.held(method)]),
+      [...methods].map(([path, method]) => [
+        path,
+        ALWAYS_ANSWERED.test(path) ? method : this.held(path, method),
+      ]),
     );
   }
 
@@ -58,9 +81,7 @@ export class StartGate implements LeaderListener {
     if (this.isOpen) return;
     this.isOpen = true;
     this.stop();
-    const jobs = this.waiting;
-    this.waiting = [];
-    for (const job of jobs) job();
+    this.release('serve');
   }
 
   leaderKnown(known: boolean): void {
@@ -71,32 +92,61 @@ export class StartGate implements LeaderListener {
     this.timer?.unref();
   }
 
-  /** Stops the timer. The gRPC layer ends the calls that still wait. */
+  /** Stops the timers. The gRPC layer ends the calls that still wait. */
   stop(): void {
     this.service.removeLeaderListener(this);
     this.clock.clear(this.timer);
     this.timer = undefined;
+    this.clock.clear(this.sendOnTimer);
+    this.sendOnTimer = undefined;
   }
 
-  private held(method: RpcMethod): RpcMethod {
+  private release(how: Parameters<Release>[0]): void {
+    for (const release of this.waiting.splice(0)) release(how);
+  }
+
+  private wait(release: Release): void {
+    this.waiting.push(release);
+    if (this.sendOnTimer === undefined) this.sendOnLater();
+  }
+
+  private sendOnLater(): void {
+    this.sendOnTimer = this.clock.setTimeout(() => {
+      this.sendOnTimer = undefined;
+      if (this.waiting.length === 0) return;
+      if (this.catchingUp.isLong()) this.release('sendOn');
+      else this.sendOnLater();
+    }, SEND_ON_INTERVAL_MS);
+    this.sendOnTimer.unref();
+  }
+
+  /** For a member that serves. The calls that it refuses anyway go on, and so does a sign-in that may be local (A16). */
+  private waitsForSnapshot(path: string, call: UnaryCall): boolean {
+    if (!this.catchingUp.isBehind() || this.service.isLearner) return false;
+    if (!this.service.hasLeader && (requiresLeader(call) || path === RPC.authenticate.path)) return false;
+    return needsCurrentState(path, call.message);
+  }
+
+  private held(path: string, method: RpcMethod): RpcMethod {
     if (method.kind === 'unary') {
       const { handler } = method;
       return {
         kind: 'unary',
         handler: (call) => {
-          if (this.isOpen) {
+          if (this.isOpen && !this.waitsForSnapshot(path, call)) {
             handler(call);
             return;
           }
-          if ((this.service.hasLeader || requiresLeader(call)) && sendsAway(call)) return;
+          if (!this.isOpen && (this.service.hasLeader || requiresLeader(call)) && sendsAway(call)) return;
           let isOver = false;
           call.onCancel = () => {
             isOver = true;
           };
-          this.waiting.push(() => {
+          this.wait((how) => {
             if (isOver) return;
             call.onCancel = undefined;
-            handler(call);
+            if (how === 'serve') handler(call);
+            else sendOn(path, call);
           });
         },
       };
@@ -108,7 +158,7 @@ export class StartGate implements LeaderListener {
         if (this.isOpen) return open(call);
         const stream = new WaitingStream(call);
         if (requiresLeader(call) && sendsAway(call)) return stream;
-        this.waiting.push(() => stream.serve(() => open(call)));
+        this.wait((how) => stream.serve(() => (how === 'serve' ? open(call) : void sendOn(path, call))));
         return stream;
       },
     };

@@ -54,6 +54,7 @@ export class FakeService implements CoordinationService {
   revision: Revision = revision(2);
   term = 2;
   isLearner = false;
+  isTakingSnapshot = false;
   hasLeader = true;
   distanceFactor = 1;
   compactRevision: Revision = revision(0);

@@ -1,12 +1,15 @@
 /** Calls to a member that has just started wait until it has applied everything that the cluster acknowledged. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
+import { CATCHING_UP_TEXT } from '@synod/client/rpc.ts';
+import type { ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import type { RpcMethod, StreamListener } from '../../../src/capabilities/keys/calls/rpc.ts';
 import { StartGate } from '../../../src/capabilities/keys/start-gate.ts';
 import { FakeStreamCall, FakeUnaryCall } from './fake-calls.ts';
 import { FakeService } from './fake-service.ts';
 
 const RANGE = '/etcdserverpb.KV/Range';
+const PUT = '/etcdserverpb.KV/Put';
 const WATCH = '/etcdserverpb.Watch/Watch';
 const STATUS = '/etcdserverpb.Maintenance/Status';
 
@@ -25,6 +28,7 @@ function starting(options = {}) {
   const methods = gate.guard(
     new Map<string, RpcMethod>([
       [RANGE, answers('range')],
+      [PUT, answers('put')],
       [STATUS, answers('status')],
       [WATCH, { kind: 'stream', open: () => listener }],
     ]),
@@ -112,4 +116,72 @@ test('MC8: a managed member without a leader stays closed until its state has au
   Object.defineProperty(service, 'authEnabled', { value: true });
   context.mock.timers.tick(3_000);
   assert.deepEqual(told, ['range']);
+});
+
+/** A member that takes a snapshot. `reads` ends the linearizable reads of its gate. */
+function takingSnapshot(context: TestContext, { isOpen = true } = {}) {
+  context.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  context.mock.method(performance, 'now', () => Date.now());
+  const member = starting();
+  const reads: ((failure?: ServiceFailure) => void)[] = [];
+  Object.assign(member.service, { hasLeader: true, isTakingSnapshot: true, catchUp: reads.push.bind(reads) });
+  member.leader(true);
+  if (isOpen) member.gate.open();
+  const pass = (ms: number): void => {
+    for (let left = ms; left > 0; left -= 50) context.mock.timers.tick(50);
+  };
+  return { ...member, reads, pass };
+}
+
+test('a short snapshot costs calls only a wait', (context) => {
+  const { told, call, reads, pass } = takingSnapshot(context);
+  call(RANGE);
+  call(PUT, { 'synod-has-others': 'true' });
+  pass(950);
+  assert.deepEqual(told, []);
+  reads.pop()!();
+  assert.deepEqual(told, ['range', 'put']);
+});
+
+test('in a long snapshot, each client gets the text that sends it on, and its call is never made', (context) => {
+  const { told, call, reads, pass } = takingSnapshot(context);
+  const goClient = { 'client-api-version': '3.7' };
+  const calls = [call(PUT), call(RANGE, goClient)];
+  pass(5_000);
+  reads.pop()!({ kind: 'serviceFailure', code: 'timeout' });
+  calls.push(call(PUT, goClient), call(PUT, { 'synod-has-others': 'true' }));
+  pass(50);
+  reads.pop()!();
+  assert.deepEqual(
+    calls.map(({ answer }) => answer),
+    [CATCHING_UP_TEXT, CATCHING_UP_TEXT, 'there is no connection available', 'etcdserver: no leader'].map(
+      (text) => `14 ${text}`,
+    ),
+  );
+  assert.deepEqual(told, []);
+});
+
+test('a transfer that was abandoned refuses nothing while reads succeed', (context) => {
+  const { told, call, reads, pass } = takingSnapshot(context);
+  for (let round = 0; round < 3; round++) {
+    call(PUT);
+    pass(200);
+    reads.pop()!();
+    call(PUT);
+    pass(10_000);
+  }
+  assert.equal(told.length, 6);
+});
+
+test('calls and streams that wait since the start are sent on when a snapshot begins', (context) => {
+  const { told, gate, service, call, openStream, pass } = takingSnapshot(context, { isOpen: false });
+  service.isTakingSnapshot = false;
+  const [put, stream] = [call(PUT), new FakeStreamCall({})];
+  openStream(stream);
+  pass(10_000);
+  service.isTakingSnapshot = true;
+  pass(1_050);
+  gate.open();
+  assert.deepEqual([put.answer, stream.status], [`14 ${CATCHING_UP_TEXT}`, `14 ${CATCHING_UP_TEXT}`]);
+  assert.deepEqual(told, []);
 });

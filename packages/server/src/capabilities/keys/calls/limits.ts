@@ -77,3 +77,9 @@ export const EVENTS_AN_OPERATION = 4;
 
 /** What a watch takes in memory besides its keys. */
 export const WATCH_BYTES = 900;
+
+/**
+ * A member in a long catch-up refuses the calls that wait at this interval. etcd's Go client tries 100 times, 25 ms apart. So with
+ * only this member, it waits for 5 s or more, which is as long as a read would.
+ */
+export const SEND_ON_INTERVAL_MS = 50;
