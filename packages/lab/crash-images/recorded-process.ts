@@ -4,7 +4,7 @@ import { openSync, renameSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Setting } from './members.ts';
 import type { Acknowledgement, Note } from './recording.ts';
-import { editSources, PLANTED_BUGS, SMALL_LIMITS } from './source-edits.ts';
+import { editSources, PLANTED_BUGS, SMALL_LIMITS, WORKLOAD_EDITS } from './source-edits.ts';
 
 export interface Job extends Setting {
   readonly workload: string;
@@ -20,7 +20,11 @@ setTimeout(() => {
 }, TIMEOUT_MS);
 
 const job = JSON.parse(process.argv[2]!) as Job;
-editSources(job.plant === undefined ? SMALL_LIMITS : [...SMALL_LIMITS, PLANTED_BUGS[job.plant]!]);
+editSources([
+  ...SMALL_LIMITS,
+  ...(WORKLOAD_EDITS[job.workload] ?? []),
+  ...(job.plant === undefined ? [] : [PLANTED_BUGS[job.plant]!]),
+]);
 const { membersOf } = await import('./members.ts');
 const { recover } = await import('./recover.ts');
 const { Driver } = await import('./driver.ts');

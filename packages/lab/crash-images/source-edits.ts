@@ -22,6 +22,13 @@ export const SMALL_LIMITS: readonly SourceEdit[] = [
   limit('storage/lmdb-environment.ts', 'FILL_ROWS', 32),
 ];
 
+/** By workload. */
+export const WORKLOAD_EDITS: Readonly<Record<string, readonly SourceEdit[]>> = {
+  'cluster-with-files': [
+    { file: 'machine/machine.ts', find: 'this.clusterVersion >= STREAMS_VERSION', replacement: 'false' },
+  ],
+};
+
 /** Each bug with the shortest workload that shows it. */
 export const PLANTED_BUGS: Readonly<Record<string, SourceEdit & { readonly workload: string }>> = {
   'journal-not-synced': {
@@ -54,8 +61,20 @@ export const PLANTED_BUGS: Readonly<Record<string, SourceEdit & { readonly workl
     find: 'fsync(descriptor, (error)',
     replacement: 'setImmediate((error)',
   },
-  'snapshot-not-synced': {
+  'stream-not-synced': {
     workload: 'cluster',
+    file: 'storage/lmdb-environment.ts',
+    find: 'promisify(fsync)(this.descriptor)',
+    replacement: 'Promise.resolve()',
+  },
+  'stream-name-not-synced': {
+    workload: 'cluster',
+    file: 'storage/received-stores.ts',
+    find: 'syncDirectory(this.directory, ',
+    replacement: 'setImmediate(',
+  },
+  'snapshot-not-synced': {
+    workload: 'cluster-with-files',
     file: 'replica/snapshot-files.ts',
     find: 'disk.sync(partPath,',
     replacement: 'disk.write(partPath, 0, [],',

@@ -24,7 +24,8 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   },
   maintenance: { size: 1, isShort: true, creates: [COPY], removes: [], run: maintenance },
   alone: { size: 1, isShort: false, creates: [COPY], removes: [SEGMENT], run: alone },
-  cluster: {
+  cluster: { size: 3, isShort: false, creates: [/^state\.arriving/], removes: [SEGMENT], run: cluster },
+  'cluster-with-files': {
     size: 3,
     isShort: false,
     creates: [/received\.part$/, /^state\.new/],

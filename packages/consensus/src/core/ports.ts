@@ -142,13 +142,15 @@ export interface StateMachine {
   beginRestore(index: LogIndex): StateRestore;
   /** For a large state that mostly grows. Without it every snapshot is the whole state. */
   readonly partialImages?: PartialImages | undefined;
+  /** For a large state with a store of its own. Without it, a snapshot is a file at the sender and at the receiver. */
+  readonly streams?: ImageStreams | undefined;
 }
 
 /**
  * A state machine that takes its time. The replica waits for `done` before it passes more, and captures only between two batches. A
  * machine that fails in a batch never calls back, and its owner stops the replica.
  */
-export interface AsyncStateMachine extends Omit<StateMachine, 'apply' | 'beginRestore'> {
+export interface AsyncStateMachine extends Omit<StateMachine, 'apply' | 'beginRestore' | 'streams'> {
   /** Calls back, never before it has returned, when all entries are applied. */
   applyAll(entries: readonly Entry[], done: () => void): void;
   /** Replaces the whole state, durably. Reading a piece may throw MalformedBytes or DiskFailure, which the machine passes to `done`. */
@@ -175,19 +177,47 @@ export interface PartialImages {
   fits(firstPiece: Uint8Array): boolean;
 }
 
+/** Images that are sent as they are read, and fill a store at the receiver as they arrive. The methods may throw DiskFailure. */
+export interface ImageStreams {
+  /** Whether every member takes them. */
+  areAgreed(): boolean;
+  /** Begins a store beside the state. Only one arrives at a time. */
+  receive(index: LogIndex): ImageArrival;
+  /** The store that was kept for this index, in this start or an earlier one. Undefined: it is missing or damaged. */
+  kept(index: LogIndex): StoredImage | undefined;
+  /** Removes kept stores. */
+  discard(isStale: (index: number) => boolean): void;
+}
+
+export interface ImageArrival {
+  /** As `StateRestore.write`. */
+  write(piece: Uint8Array): void;
+  /** True: the disk lags, and nothing is written until `resume` is called. */
+  waits(resume: () => void): boolean;
+  /** Makes the store durable. @throws MalformedBytes if the image is incomplete */
+  keep(done: DiskCallback): void;
+  abort(): void;
+}
+
 export interface StateImage {
   readonly index: LogIndex;
   /** The next piece, at most about 64 KiB, or undefined at the end. If it throws, only the transfer fails. */
   next(): Uint8Array | undefined;
   /** Asked before each `next`. True: the piece is not there yet, and the image calls the latest `resume` when it is. */
   waits?(resume: () => void): boolean;
+  /** By how much the state's store has grown, because it keeps what the image needs. Default: 0. */
+  heldBytes?(): number;
   close(): void;
 }
 
-export interface StateRestore {
+export interface StateRestore extends StoredImage {
   /** Takes the image's bytes in order, in pieces of any size. @throws MalformedBytes */
   write(piece: Uint8Array): void;
-  /** After the last `write`: does a little of the work of `finish`. @returns whether there is more to do */
+}
+
+/** A whole image, which is not in force yet. */
+export interface StoredImage {
+  /** Does a little of the work of `finish`. @returns whether there is more to do */
   prepare?(): boolean;
   /** Switches to the new state at once. It is durable when `done` is called. */
   finish(done: (error: Error | undefined) => void): void;

@@ -75,11 +75,14 @@ export const SNAPSHOT_RETRY_ELECTION_TIMEOUTS = 1;
 /** Election timeouts without a message from the receiver after which a transfer fails. */
 export const SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS = 10;
 
-/** Election timeouts without a transfer after which the sender removes its file, which is as large as the state. */
+/** Election timeouts without a transfer after which the sender removes its file, which is as large as the state. A receiver keeps a silent stream as long. */
 export const SNAPSHOT_KEPT_ELECTION_TIMEOUTS = 30;
 
 /** Election timeouts before a snapshot that failed is made again. The pause begins at 1 and doubles up to this. */
 export const SNAPSHOT_PAUSE_ELECTION_TIMEOUTS_MAX = 32;
+
+/** A stream gives way to a file when the sender's store has grown by more than was sent, and by this much. */
+export const STREAM_HELD_BYTES_MAX = 256 * 1024 * 1024;
 
 /** A snapshot's file up to this share of the free space fits on any disk. Refusing it would hardly help the journal. */
 export const SNAPSHOT_HARMLESS_SHARE = 1 / 16;

@@ -6,24 +6,14 @@
 
 import type { CoreStatus } from '../core/core.ts';
 import type { SnapshotMeta } from '../core/effects.ts';
-import type {
-  AnyStateMachine,
-  AsyncStateMachine,
-  Clock,
-  Disk,
-  DiskError,
-  StateMachine,
-  StateRestore,
-} from '../core/ports.ts';
+import type { AnyStateMachine, AsyncStateMachine, Clock, Disk, StateMachine } from '../core/ports.ts';
 import { successorOf } from '../core/successor.ts';
-import { DiskFailure, describeDiskError } from '../journal/journal-error.ts';
-import { assert } from '../vocabulary/assert.ts';
 import type { Entry } from '../vocabulary/entry.ts';
 import { allMembers } from '../vocabulary/membership.ts';
 import type { GroupNumber, LogIndex, MemberId, Ticket } from '../vocabulary/numbers.ts';
 import { APPLY_ENTRIES_PER_TURN } from './limits.ts';
 import type { ElectionTimeout } from './patience-gauge.ts';
-import { piecesOfFile, readWholeFile, snapshotNameIndex, snapshotPath } from './snapshot-files.ts';
+import { restoreSnapshot } from './snapshot-restore.ts';
 
 type Task =
   | { readonly kind: 'apply'; readonly entries: readonly Entry[]; next: number }
@@ -60,6 +50,7 @@ export class MachineDriver {
   /** Whether the first task continues by itself, in a later turn or when a commit or a restore ends. */
   private busy = false;
   private stopped = false;
+  private abortRestore: (() => void) | undefined;
 
   /**
    * Undefined while the state machine has its state. `arrived` is the index of a received state file that is to be
@@ -132,6 +123,7 @@ export class MachineDriver {
   stop(): void {
     this.stopped = true;
     this.tasks.length = 0;
+    this.abortRestore?.();
   }
 
   private pump(): void {
@@ -163,7 +155,7 @@ export class MachineDriver {
     const { arrived } = awaited;
     if (arrived === undefined || arrived > this.reachedIndex) return false;
     this.busy = true;
-    restoreFromFile(this.ports, snapshotPath(arrived, this.ports.group), (failure) => {
+    this.abortRestore = restoreSnapshot(this.ports, arrived, (failure) => {
       if (this.stopped) return;
       if (failure !== undefined) {
         this.ports.failed(failure);
@@ -236,7 +228,7 @@ export class MachineDriver {
       this.restored(meta);
       return;
     }
-    restoreFromFile(this.ports, snapshotPath(meta.index, this.ports.group), (failure) => {
+    this.abortRestore = restoreSnapshot(this.ports, meta.index, (failure) => {
       if (this.stopped) return;
       if (failure === undefined) this.restored(meta);
       else this.ports.failed(failure);
@@ -252,52 +244,6 @@ export class MachineDriver {
     this.ports.applied(meta.index);
     this.pump();
   }
-}
-
-/** Restores the state from a verified snapshot file. Calls back with the failure, if there is one. */
-export function restoreFromFile(
-  ports: Pick<MachineDriverPorts, 'machine' | 'disk' | 'clock' | 'group'>,
-  path: string,
-  done: (failure: string | undefined, diskError?: DiskError) => void,
-): void {
-  let restore: StateRestore | undefined;
-  const index = snapshotNameIndex(path.slice(path.lastIndexOf('/') + 1), ports.group);
-  assert(index !== undefined, 'a state is restored from a verified snapshot file');
-  const fail = (detail: string, diskError?: DiskError): void =>
-    done(`the snapshot file ${path} cannot be restored: ${detail}`, diskError);
-  const { machine } = ports;
-  if ('restoreFrom' in machine) {
-    machine.restoreFrom(index, piecesOfFile(ports, path), (error) => {
-      if (error === undefined) done(undefined);
-      else fail(error.message, error instanceof DiskFailure ? error.diskError : undefined);
-    });
-    return;
-  }
-  const end = (): void => {
-    try {
-      restore ??= machine.beginRestore(index);
-      if (restore.prepare?.() === true) ports.clock.defer(end);
-      else
-        restore.finish((error) =>
-          done(error && `the state of ${path} could not be made durable: ${error.message}`),
-        );
-    } catch (error) {
-      if (!(error instanceof DiskFailure)) throw error;
-      fail(describeDiskError(error.diskError), error.diskError);
-    }
-  };
-  readWholeFile(ports, path, {
-    piece: (bytes) => {
-      restore ??= machine.beginRestore(index);
-      restore.write(bytes);
-    },
-    end,
-    failed: (result) => {
-      restore?.abort();
-      if (result.kind === 'disk') fail(describeDiskError(result.error), result.error);
-      else fail(result.detail);
-    },
-  });
 }
 
 export interface AwaitedStatePorts {

@@ -7,9 +7,9 @@ import { DiskFailure, type JournalError } from '../journal/journal-error.ts';
 import { type JournalOpenResult, type JournalOptions, openJournal } from '../journal/open.ts';
 import { JOURNAL_DIRECTORY, segmentFirstSequence } from '../journal/segment-name.ts';
 import { GROUP_ZERO } from '../vocabulary/numbers.ts';
-import { restoreFromFile } from './machine-driver.ts';
 import { Replica, type ReplicaOptions } from './replica.ts';
 import { isPartName, readWholeFile, SNAPSHOT_DIRECTORY, snapshotPath } from './snapshot-files.ts';
+import { restoreSnapshot, streamsOf } from './snapshot-restore.ts';
 
 export interface ReplicaOpenOptions extends ReplicaOptions, Omit<JournalOptions, 'clock' | 'disk'> {
   /** Creates the core of this member's protocol. */
@@ -125,26 +125,33 @@ function restoreIfNeeded(
 ): void {
   const { index } = recovered.snapshot;
   // This member's own file may be as wrong as the state that it was made from.
-  if (options.awaitsState === true) {
-    done(undefined);
-    return;
-  }
-  const ports = { ...options, group: options.group ?? GROUP_ZERO };
+  const isNeeded = options.awaitsState !== true && index > options.machine.appliedIndex;
+  const ports = { ...options, group: options.group ?? GROUP_ZERO, isStart: true };
   const path = snapshotPath(index, ports.group);
-  if (index <= options.machine.appliedIndex || options.disk.size(path) === undefined) {
-    done(undefined);
-    return;
-  }
   const restore = (): void =>
-    restoreFromFile(ports, path, (failure, error) => {
+    void restoreSnapshot(ports, index, (failure, error) => {
       if (failure === undefined) done(undefined);
       else if (error !== undefined) done({ kind: 'disk', error });
       else done({ kind: 'damaged', path, offset: 0, detail: `${failure} (the log begins after ${index})` });
     });
+  const streams = streamsOf(options.machine);
+  let isKept: boolean;
+  try {
+    streams?.discard((kept) => !isNeeded || kept !== index);
+    isKept = streams?.kept(index) !== undefined;
+  } catch (error) {
+    if (!(error instanceof DiskFailure)) throw error;
+    done({ kind: 'disk', error: error.diskError });
+    return;
+  }
+  if (isKept) restore();
+  else if (!isNeeded || options.disk.size(path) === undefined) done(undefined);
   // Verify the file before replacing the state, so that a damaged file does not cost the existing state.
-  readWholeFile(ports, path, {
-    piece: () => {},
-    end: restore,
-    failed: (result) => done(result.kind === 'malformed' ? undefined : { kind: 'disk', error: result.error }),
-  });
+  else
+    readWholeFile(ports, path, {
+      piece: () => {},
+      end: restore,
+      failed: (result) =>
+        done(result.kind === 'malformed' ? undefined : { kind: 'disk', error: result.error }),
+    });
 }

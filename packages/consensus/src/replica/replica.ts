@@ -189,7 +189,7 @@ export class Replica implements ReplicaApi {
     const { core, patience, snapshots } = this;
     assert(core.entryAt !== undefined && this.group === GROUP_ZERO, 'a feed has the entries of group 0');
     const wake = (): void => this.scheduleTurn();
-    const hasRoomForSnapshot = () => !snapshots.isPaused && this.options.hasRoomForSnapshot?.() !== false;
+    const hasRoomForSnapshot = () => snapshots.canSend;
     this.feed = new Feed(
       {
         ...this.options,

@@ -15,6 +15,7 @@ import {
 } from './snapshot-files.ts';
 import { encodeSnapshotMessage, type SnapshotMessage } from './snapshot-messages.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
+import { streamsOf } from './snapshot-restore.ts';
 import { SnapshotSender, type SnapshotSenderPorts } from './snapshot-sender.ts';
 
 const NOTHING_TO_INSTALL = new Uint8Array(0);
@@ -56,6 +57,7 @@ export class SnapshotExchange {
   constructor(ports: SnapshotExchangePorts) {
     this.ports = ports;
     const { disk, clock, observer, group, room } = ports;
+    const streams = streamsOf(ports.machine);
     const send = (to: MemberId, message: SnapshotMessage) => this.transmit(to, message);
     this.sender = new SnapshotSender({
       disk,
@@ -73,6 +75,7 @@ export class SnapshotExchange {
           ? undefined
           : ports.capture(partial),
       partialImages: ports.machine.partialImages,
+      streams,
       finished: (to, index, bytes, milliseconds) => {
         observer.observe({ kind: 'snapshotSent', to, index, bytes, ok: index > 0, milliseconds });
         ports.transferred(to, index);
@@ -95,9 +98,11 @@ export class SnapshotExchange {
       disk,
       clock,
       group,
+      room,
       send,
       appliedIndex: () => ports.machine.appliedIndex,
       partialImages: ports.machine.partialImages,
+      streams,
       install: ports.install,
       wantsState: ports.wantsState,
       stateArrived: ports.stateArrived,
@@ -157,12 +162,17 @@ export class SnapshotExchange {
     return this.sender.neededAfter;
   }
 
+  get served(): ReadonlyMap<MemberId, LogIndex> {
+    return this.sender.served;
+  }
+
   get keepsFile(): boolean {
     return this.sender.keepsFile;
   }
 
-  get isPaused(): boolean {
-    return this.sender.isPaused;
+  /** Whether a member that needs a snapshot would get one now. */
+  get canSend(): boolean {
+    return this.sender.canSend;
   }
 
   get failure(): string | undefined {
@@ -171,6 +181,7 @@ export class SnapshotExchange {
 
   tick(): void {
     this.sender.tick();
+    this.receiver.tick(this.ports.patience.electionTimeoutTicks);
     if (this.removing.size > 0 || this.sender.isDiscarding) return;
     const done = this.afterRemovals;
     this.afterRemovals = undefined;
@@ -220,6 +231,7 @@ export class SnapshotExchange {
     if (this.stopped) return;
     const { disk, group } = this.ports;
     try {
+      streamsOf(this.ports.machine)?.discard((index) => index <= upTo);
       for (const name of disk.list(SNAPSHOT_DIRECTORY)) {
         const index = snapshotNameIndex(name, group);
         if (index !== undefined && index <= upTo) this.remove(`${SNAPSHOT_DIRECTORY}/${name}`);

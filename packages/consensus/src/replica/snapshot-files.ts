@@ -31,10 +31,10 @@ export type SealResult =
   | { readonly kind: 'malformed'; readonly detail: string }
   | { readonly kind: 'disk'; readonly error: DiskError };
 
+export type SealFailure = Exclude<SealResult, { kind: 'sealed' }>;
+
 /** Why a snapshot for another member was given up. */
-export type SnapshotFailure =
-  | Exclude<SealResult, { kind: 'sealed' }>
-  | { readonly kind: 'image'; readonly detail: string };
+export type SnapshotFailure = SealFailure | { readonly kind: 'image'; readonly detail: string };
 
 export type ProductionResult = SealResult | SnapshotFailure;
 
@@ -90,7 +90,7 @@ export function beginSync(disk: Disk, path: string, done: DiskCallback): void {
 export interface FileVisitor {
   piece(bytes: Uint8Array): void;
   end(meta: SnapshotMeta): void;
-  failed(result: Exclude<SealResult, { kind: 'sealed' }>): void;
+  failed(result: SealFailure): void;
 }
 
 /** Reads a snapshot file to its end, a limited amount per turn. `piece` may throw MalformedBytes too. */
@@ -128,10 +128,16 @@ function readSome(reader: SnapshotFileReader, visitor: FileVisitor): SnapshotMet
   return undefined;
 }
 
-function toFailure(error: unknown): Exclude<SealResult, { kind: 'sealed' }> {
+export function toFailure(error: unknown): SealFailure {
   if (error instanceof MalformedBytes) return { kind: 'malformed', detail: error.message };
   if (error instanceof DiskFailure) return { kind: 'disk', error: error.diskError };
   throw error;
+}
+
+/** For what an image has thrown. */
+export function imageFailure(error: unknown): SnapshotFailure {
+  if (error instanceof AssertionFailure) throw error;
+  return { kind: 'image', detail: error instanceof Error ? error.message : String(error) };
 }
 
 export const SNAPSHOT_DIRECTORY = 'snapshot';
@@ -247,8 +253,7 @@ export class SnapshotProduction {
       try {
         piece = this.image.next();
       } catch (error) {
-        if (error instanceof AssertionFailure) throw error;
-        this.end({ kind: 'image', detail: error instanceof Error ? error.message : String(error) });
+        this.end(imageFailure(error));
         return;
       }
       if (piece === undefined) {

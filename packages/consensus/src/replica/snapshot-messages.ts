@@ -37,6 +37,8 @@ export type SnapshotMessage =
        * Empty if the receiver requested only the state.
        */
       readonly install: Uint8Array;
+      /** The chunks are the image itself, without the frame of a file. Only when the machines have agreed on it. */
+      readonly isStream?: true;
     }
   | {
       readonly kind: 'chunk';
@@ -57,7 +59,7 @@ export type SnapshotMessage =
   | { readonly kind: 'request'; readonly atLeast: number }
   /** Asks whether the receiver takes a file that is still being made. Earlier releases read it as a chunk of no transfer, and drop it. */
   | { readonly kind: 'probe'; readonly file: SnapshotFileId }
-  /** The answer to a probe. Only then may an offer have the size GROWING. */
+  /** The answer to a probe. Only then may the offer of a file have the size GROWING. */
   | { readonly kind: 'ready'; readonly file: SnapshotFileId };
 
 /** The size in an offer of a file that is still being made. A second offer tells the real size. */
@@ -70,6 +72,7 @@ const CODE_REQUEST = 4;
 /** Earlier releases warn of these codes. So each is sent only in answer to a message that those releases never send. */
 const CODE_EARLY_OFFER = 5;
 const CODE_READY = 6;
+const CODE_STREAM_OFFER = 7;
 
 const STATES: readonly ReceiverState[] = ['receiving', 'verifying', 'installed', 'refused'];
 
@@ -83,7 +86,8 @@ export function encodeSnapshotMessage(message: SnapshotMessage): Uint8Array {
   };
   switch (message.kind) {
     case 'offer':
-      begin(message.sizeBytes === GROWING ? CODE_EARLY_OFFER : CODE_OFFER, message.file);
+      if (message.isStream) begin(CODE_STREAM_OFFER, message.file);
+      else begin(message.sizeBytes === GROWING ? CODE_EARLY_OFFER : CODE_OFFER, message.file);
       writer.varint(message.index);
       writer.varint(message.sizeBytes);
       writer.bytes(message.install);
@@ -132,12 +136,14 @@ function decodeBody(reader: ByteReader, code: number, file: SnapshotFileId): Sna
   switch (code) {
     case CODE_OFFER:
     case CODE_EARLY_OFFER:
+    case CODE_STREAM_OFFER:
       return {
         kind: 'offer',
         file,
         index: reader.varint(),
         sizeBytes: reader.varint(),
         install: reader.bytes(),
+        ...(code === CODE_STREAM_OFFER && { isStream: true }),
       };
     case CODE_CHUNK: {
       const chunk = { kind: 'chunk', file, offset: reader.varint(), bytes: reader.bytes() } as const;

@@ -1,19 +1,21 @@
 /**
- * Receives snapshot files: writes, syncs, verifies and renames each, then informs the core. Acknowledgements tell the
+ * Receives snapshots: makes each durable, then informs the core. Acknowledgements tell the
  * sender where to continue after a loss. Only one file arrives at a time. Another sender must wait until the current
  * transfer stalls; otherwise two senders would keep restarting each other's transfer.
  */
 
-import type { Clock, Disk, DiskError, PartialImages } from '../core/ports.ts';
+import type { Clock, Disk, DiskError, ImageStreams, PartialImages } from '../core/ports.ts';
 import { type GroupNumber, type LogIndex, logIndex, type MemberId } from '../vocabulary/numbers.ts';
-import { SNAPSHOT_BYTES_PER_SYNC } from './limits.ts';
-import { beginSync, sealSnapshotFile, snapshotPartPath } from './snapshot-files.ts';
+import type { DiskRoom } from './disk-room.ts';
+import { SNAPSHOT_KEPT_ELECTION_TIMEOUTS } from './limits.ts';
+import type { SealFailure } from './snapshot-files.ts';
 import {
   type ReceiverState,
   type SnapshotFileId,
   type SnapshotMessage,
   sameFile,
 } from './snapshot-messages.ts';
+import { FileSink, type SnapshotSink, StoreSink } from './snapshot-sinks.ts';
 
 type Offer = Extract<SnapshotMessage, { kind: 'offer' }>;
 type Chunk = Extract<SnapshotMessage, { kind: 'chunk' }>;
@@ -24,16 +26,16 @@ interface Arrival {
   readonly index: LogIndex;
   /** It may be GROWING at first. */
   sizeBytes: number;
-  readonly path: string;
+  readonly sink: SnapshotSink;
+  /** Ticks since its last chunk was written. */
+  idleTicks: number;
   /** The latest message for the core from the sender. */
   install: Uint8Array;
   stage: 'creating' | 'receiving' | 'verifying';
-  /** Bytes passed to the disk. */
+  /** Bytes passed to the sink. */
   taken: number;
   /** Bytes written, which is what acknowledgements report. */
   written: number;
-  /** Value of `taken` at the last sync. */
-  synced: number;
   /** Value of `taken` when another member last offered a file. */
   takenAtRivalOffer: number;
   readonly startedMs: number;
@@ -58,6 +60,8 @@ export interface SnapshotReceiverPorts {
   /** The last entry in the state machine. */
   appliedIndex(): number;
   readonly partialImages?: PartialImages | undefined;
+  readonly streams?: ImageStreams | undefined;
+  readonly room: Pick<DiskRoom, 'refusal'>;
   /** The file is durable under its final name. Passes the message that came with it to the core. */
   install(from: MemberId, message: Uint8Array): void;
   /** Whether this member lost its state and can use one that reaches `index`. */
@@ -82,6 +86,7 @@ export class SnapshotReceiver {
 
   stop(): void {
     this.stopped = true;
+    this.arrival?.sink.stop();
   }
 
   /** The sender of the file that is arriving, or undefined. */
@@ -99,6 +104,19 @@ export class SnapshotReceiver {
     const { hasNewChunk } = this;
     this.hasNewChunk = false;
     return hasNewChunk || this.arrival?.stage === 'verifying';
+  }
+
+  /** Gives up a stream whose sender is gone. No other member can continue it, and it takes room. */
+  tick(electionTimeoutTicks: number): void {
+    const { arrival } = this;
+    if (
+      !(arrival?.sink instanceof StoreSink) ||
+      arrival.stage !== 'receiving' ||
+      arrival.taken > arrival.written
+    )
+      return;
+    if (++arrival.idleTicks > SNAPSHOT_KEPT_ELECTION_TIMEOUTS * electionTimeoutTicks)
+      arrival.sink.discard(() => this.refuse(arrival));
   }
 
   offered(from: MemberId, offer: Offer): void {
@@ -148,83 +166,73 @@ export class SnapshotReceiver {
     if (chunk.offset + chunk.bytes.length > arrival.sizeBytes) return;
     this.hasNewChunk = true;
     arrival.taken += chunk.bytes.length;
-    this.ports.disk.write(arrival.path, chunk.offset, [chunk.bytes.slice()], (error) => {
-      if (this.stopped || this.arrival !== arrival) return;
-      if (error !== undefined) return this.ports.failed(error);
+    arrival.sink.write(chunk.offset, chunk.bytes.slice(), () => {
       arrival.written += chunk.bytes.length;
+      arrival.idleTicks = 0;
       if (arrival.written < arrival.sizeBytes) this.acknowledge(arrival);
       else this.verify(arrival);
-    });
-    if (arrival.taken - arrival.synced >= SNAPSHOT_BYTES_PER_SYNC) this.sync(arrival);
-  }
-
-  private sync(arrival: Arrival): void {
-    arrival.synced = arrival.taken;
-    beginSync(this.ports.disk, arrival.path, (error) => {
-      if (this.stopped || this.arrival !== arrival) return;
-      if (error !== undefined) this.ports.failed(error);
     });
   }
 
   private begin(from: MemberId, offer: Offer): void {
     const old = this.arrival;
     const index = logIndex(offer.index);
+    const { streams, partialImages } = this.ports;
+    const ports = { ...this.ports, index, failed: (failure: SealFailure) => this.failed(arrival, failure) };
+    const fits = (piece: Uint8Array): boolean => {
+      if (partialImages !== undefined) arrival.firstPiece = Uint8Array.from(piece);
+      return this.fits(piece);
+    };
     const arrival: Arrival = {
       from,
       file: offer.file,
       index,
       sizeBytes: offer.sizeBytes,
-      path: snapshotPartPath(index, this.ports.group, 'received'),
+      sink: offer.isStream ? new StoreSink({ ...ports, streams }) : new FileSink({ ...ports, fits }),
       install: offer.install.slice(),
       stage: 'creating',
+      idleTicks: 0,
       taken: 0,
       written: 0,
-      synced: 0,
       takenAtRivalOffer: 0,
       startedMs: this.ports.clock.nowMs(),
     };
     this.arrival = arrival;
-    const then = (step: () => void) => (error: DiskError | undefined) => {
-      if (this.stopped || this.arrival !== arrival) return;
-      if (error !== undefined) this.ports.failed(error);
-      else step();
+    const open = (): void => {
+      if (this.stopped) return;
+      arrival.sink.open(() => {
+        arrival.stage = 'receiving';
+        this.acknowledge(arrival);
+      });
     };
-    const { disk } = this.ports;
-    const create = () =>
-      disk.create(
-        arrival.path,
-        0,
-        then(() => {
-          arrival.stage = 'receiving';
-          this.acknowledge(arrival);
-        }),
-      );
-    const removeOwn = () => disk.remove(arrival.path, then(create));
-    if (old === undefined || old.path === arrival.path) removeOwn();
-    else disk.remove(old.path, then(removeOwn));
+    if (old === undefined) open();
+    else old.sink.discard(open);
   }
 
   private verify(arrival: Arrival): void {
     arrival.stage = 'verifying';
     this.answer(arrival.from, arrival.file, 'verifying', arrival.written);
-    const fits = (piece: Uint8Array): boolean => {
-      if (this.ports.partialImages !== undefined) arrival.firstPiece = Uint8Array.from(piece);
-      return this.fits(piece);
-    };
-    sealSnapshotFile({ ...this.ports, fits }, arrival.path, (result) => {
-      if (this.stopped) return;
+    arrival.sink.seal((syncMs) => {
+      if (!this.fits(arrival.firstPiece)) return this.refuse(arrival);
       this.arrival = undefined;
-      if (result.kind === 'disk') return this.ports.failed(result.error);
-      if (result.kind === 'malformed' || !this.fits(arrival.firstPiece)) {
-        this.tellEnded(arrival, undefined);
-        return this.answer(arrival.from, arrival.file, 'refused', 0);
-      }
       this.installed = arrival;
-      this.tellEnded(arrival, result.syncMs);
+      this.tellEnded(arrival, syncMs);
       this.install(arrival.from, arrival.install);
       if (this.ports.wantsState(arrival.index)) this.ports.stateArrived(arrival.index);
       this.answer(arrival.from, arrival.file, 'installed', arrival.written);
     });
+  }
+
+  private failed(arrival: Arrival, failure: SealFailure): void {
+    if (this.stopped) return;
+    if (failure.kind === 'disk') this.ports.failed(failure.error);
+    else this.refuse(arrival);
+  }
+
+  private refuse(arrival: Arrival): void {
+    this.arrival = undefined;
+    this.tellEnded(arrival, undefined);
+    this.answer(arrival.from, arrival.file, 'refused', 0);
   }
 
   private fits(firstPiece: Uint8Array | undefined): boolean {

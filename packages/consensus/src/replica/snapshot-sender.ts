@@ -1,11 +1,12 @@
 /**
- * Sends snapshots to replicas that lag behind the log. All receivers of the whole state get the same file, in chunks within
- * a window, and a transfer resumes where the receiver's acknowledgement says. Reports to the core how each transfer ended.
- * A file that cannot be made or read fails its transfers, and never this member.
+ * Sends snapshots to replicas that lag behind the log, in chunks within a window. A transfer resumes where the receiver's
+ * acknowledgement says. If the machine has streams, each receiver gets an image of its own as it is read. Otherwise all receivers of the
+ * whole state get the same file. Reports to the core how each transfer ended. A snapshot that cannot be made or read fails its
+ * transfers, and never this member.
  */
 
 import type { SnapshotMeta } from '../core/effects.ts';
-import type { Clock, Disk, PartialImages, StateImage } from '../core/ports.ts';
+import type { Clock, Disk, ImageStreams, PartialImages, StateImage } from '../core/ports.ts';
 import { DiskFailure } from '../journal/journal-error.ts';
 import { type GroupNumber, type LogIndex, type MemberId, NO_INDEX } from '../vocabulary/numbers.ts';
 import type { DiskRoom } from './disk-room.ts';
@@ -17,10 +18,12 @@ import {
   SNAPSHOT_PAUSE_ELECTION_TIMEOUTS_MAX,
   SNAPSHOT_RETRY_ELECTION_TIMEOUTS,
   SNAPSHOT_WINDOW_BYTES,
+  STREAM_HELD_BYTES_MAX,
 } from './limits.ts';
 import type { ElectionTimeout } from './patience-gauge.ts';
 import {
   deferBulk,
+  imageFailure,
   SNAPSHOT_DIRECTORY,
   type SnapshotFailure,
   SnapshotProduction,
@@ -28,6 +31,7 @@ import {
   snapshotPath,
 } from './snapshot-files.ts';
 import { GROWING, type SnapshotFileId, type SnapshotMessage, sameFile } from './snapshot-messages.ts';
+import { ImageStream } from './snapshot-stream.ts';
 
 interface SnapshotFile {
   readonly id: SnapshotFileId;
@@ -35,6 +39,8 @@ interface SnapshotFile {
   readonly meta: SnapshotMeta;
   /** GROWING until the last byte is written. */
   sizeBytes: number;
+  /** Has the bytes in place of the disk. */
+  readonly stream?: ImageStream;
 }
 
 interface Transfer {
@@ -83,6 +89,7 @@ export interface SnapshotSenderPorts {
     partial?: () => StateImage,
   ): { readonly image: StateImage; readonly meta: SnapshotMeta } | undefined;
   readonly partialImages?: PartialImages | undefined;
+  readonly streams?: ImageStreams | undefined;
   /** A transfer ended: with the index of the snapshot, or with 0 if it failed. */
   finished(to: MemberId, index: LogIndex, bytes: number, milliseconds: number): void;
   produced(index: LogIndex, facts: ProductionFacts): void;
@@ -102,6 +109,10 @@ export class SnapshotSender {
   /** The number of the next file. Rises until the member restarts. */
   private nextNumber = 1;
   private ticksWithoutTransfer = 0;
+  /** The members that got a snapshot lately, and its index. */
+  readonly served = new Map<MemberId, LogIndex>();
+  /** A stream has cost more disk than a file would. Until a transfer succeeds, files are sent if they fit. */
+  private prefersFiles = false;
   /** Files that were given up since the last transfer that succeeded. */
   private failures = 0;
   /** No file is made until these have passed. */
@@ -120,6 +131,7 @@ export class SnapshotSender {
       running.encodeInstall = encodeInstall;
       return;
     }
+    this.cancel(to);
     this.ticksWithoutTransfer = 0;
     const { partialImages } = this.ports;
     const transfer: Transfer = {
@@ -154,6 +166,15 @@ export class SnapshotSender {
     return this.pauseTicks > 0;
   }
 
+  get canSend(): boolean {
+    return !this.isPaused && (this.sendsStreams || this.ports.hasRoomForSnapshot?.() !== false);
+  }
+
+  private get sendsStreams(): boolean {
+    const { streams, hasRoomForSnapshot } = this.ports;
+    return streams?.areAgreed() === true && (!this.prefersFiles || hasRoomForSnapshot?.() === false);
+  }
+
   /** True for some time after the last transfer, too. */
   get keepsFile(): boolean {
     return this.file !== undefined;
@@ -180,7 +201,9 @@ export class SnapshotSender {
 
   private files(): SnapshotFile[] {
     const sent = [...this.transfers.values()].map(({ file }) => file);
-    return [...new Set([this.making?.file, this.file, ...sent])].filter((file) => file !== undefined);
+    return [...new Set([this.making?.file, this.file, ...sent])].filter(
+      (file): file is SnapshotFile => file !== undefined && file.stream === undefined,
+    );
   }
 
   /** The log was trimmed, so a file from below the trim is of no more use. */
@@ -189,17 +212,18 @@ export class SnapshotSender {
   }
 
   cancel(to: MemberId): void {
+    this.transfers.get(to)?.file?.stream?.close();
     this.transfers.delete(to);
   }
 
   /** Ends all transfers, because the core no longer wants them. */
   abandon(): void {
-    this.transfers.clear();
+    for (const to of this.transfers.keys()) this.cancel(to);
   }
 
   stop(): void {
     this.stopped = true;
-    this.transfers.clear();
+    this.abandon();
   }
 
   tick(): void {
@@ -210,7 +234,8 @@ export class SnapshotSender {
     for (const transfer of [...this.transfers.values()]) {
       if (transfer.file === undefined || this.ports.isBacklogged(transfer.to)) continue;
       // The receiver may wait for this member, and the file's completion brings another offer.
-      if (transfer.file.sizeBytes === GROWING && transfer.accepted) continue;
+      if (transfer.file === this.making?.file && transfer.file.sizeBytes === GROWING && transfer.accepted)
+        continue;
       transfer.silentTicks++;
       if (transfer.silentTicks > SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS * electionTimeoutTicks)
         this.finish(transfer, NO_INDEX);
@@ -220,8 +245,10 @@ export class SnapshotSender {
       }
     }
     this.assignFiles();
-    if (this.file === undefined || this.transfers.size > 0) return;
+    if (this.transfers.size > 0) return;
     if (++this.ticksWithoutTransfer < SNAPSHOT_KEPT_ELECTION_TIMEOUTS * electionTimeoutTicks) return;
+    this.served.clear();
+    if (this.file === undefined) return;
     this.file = undefined;
     this.ports.expired();
   }
@@ -238,6 +265,20 @@ export class SnapshotSender {
       if (file === this.making?.file) continue;
       const error = this.ports.room.refusal(file.path, file.sizeBytes);
       if (error !== undefined) this.giveUp(file, { kind: 'disk', error });
+    }
+    for (const transfer of [...this.transfers.values()]) this.limitStream(transfer);
+  }
+
+  /** Many changes beside a slow receiver make the state's store grow. */
+  private limitStream(transfer: Transfer): void {
+    const { file } = transfer;
+    if (file?.stream === undefined) return;
+    const { heldBytes, readBytes } = file.stream;
+    const error = this.ports.room.refusal('what the store keeps for a snapshot', heldBytes);
+    if (error !== undefined) this.giveUp(file, { kind: 'disk', error });
+    else if (heldBytes > Math.max(readBytes, STREAM_HELD_BYTES_MAX)) {
+      this.prefersFiles = true;
+      if (!this.sendsStreams) this.finish(transfer, NO_INDEX);
     }
   }
 
@@ -264,6 +305,7 @@ export class SnapshotSender {
       case 'installed':
         if (file.sizeBytes !== GROWING) transfer.acknowledged = file.sizeBytes;
         this.failures = 0;
+        this.prefersFiles = false;
         this.finish(transfer, file.meta.index);
         return;
       case 'refused':
@@ -275,6 +317,12 @@ export class SnapshotSender {
         return;
       case 'receiving':
         if (message.offset > file.sizeBytes) return;
+        if (file.stream?.canResumeAt(message.offset) === false) {
+          // After an offer, the receiver has restarted. Otherwise the message is late.
+          if (!transfer.accepted) this.finish(transfer, NO_INDEX);
+          return;
+        }
+        file.stream?.dropBelow(message.offset);
         // The first answer to an offer tells where to continue. Later ones only move the window.
         if (!transfer.accepted) transfer.sent = message.offset;
         transfer.accepted = true;
@@ -300,8 +348,21 @@ export class SnapshotSender {
       if (transfer.file !== undefined || transfer.image === 'planning') continue;
       if (transfer.image === 'whole' && this.file !== undefined && this.file.meta.index >= transfer.atLeast)
         this.assign(transfer, this.file);
+      else if (transfer.image === 'whole' && this.sendsStreams) this.beginStream(transfer);
       else this.produce(transfer);
     }
+  }
+
+  private beginStream(transfer: Transfer): void {
+    const captured = this.isPaused ? undefined : this.ports.capture();
+    if (captured === undefined) return;
+    if (captured.meta.index < transfer.atLeast) captured.image.close();
+    else this.assign(transfer, { ...this.newFile(captured.meta), stream: new ImageStream(captured.image) });
+  }
+
+  private newFile(meta: SnapshotMeta): SnapshotFile {
+    const id = { incarnation: this.ports.incarnation, number: this.nextNumber++ };
+    return { id, path: snapshotPath(meta.index, this.ports.group), meta, sizeBytes: GROWING };
   }
 
   private assign(transfer: Transfer, file: SnapshotFile): void {
@@ -330,8 +391,7 @@ export class SnapshotSender {
       return;
     }
     if (this.file?.path === path) this.file = undefined;
-    const id = { incarnation: this.ports.incarnation, number: this.nextNumber++ };
-    const file = { id, path, meta, sizeBytes: GROWING };
+    const file = this.newFile(meta);
     const isWanted = (): boolean =>
       this.transfers.get(transfer.to) === transfer && meta.index >= transfer.atLeast;
     const startedMs = this.ports.clock.nowMs();
@@ -355,7 +415,7 @@ export class SnapshotSender {
       else if (transfer.file !== undefined) this.sendChunks(transfer, file);
       else {
         transfer.probed = file;
-        this.ports.send(transfer.to, { kind: 'probe', file: id });
+        this.ports.send(transfer.to, { kind: 'probe', file: file.id });
       }
     };
   }
@@ -363,7 +423,14 @@ export class SnapshotSender {
   private offer(transfer: Transfer, file: SnapshotFile): void {
     const install = transfer.encodeInstall(file.meta);
     const { id, meta, sizeBytes } = file;
-    this.ports.send(transfer.to, { kind: 'offer', file: id, index: meta.index, sizeBytes, install });
+    this.ports.send(transfer.to, {
+      kind: 'offer',
+      file: id,
+      index: meta.index,
+      sizeBytes,
+      install,
+      ...(file.stream && { isStream: true }),
+    });
   }
 
   private sendChunks(transfer: Transfer, file: SnapshotFile): void {
@@ -388,24 +455,44 @@ export class SnapshotSender {
     if (this.transfers.get(transfer.to) !== transfer || !transfer.accepted) return;
     const offset = transfer.sent;
     if (offset >= file.sizeBytes || offset - transfer.acknowledged >= SNAPSHOT_WINDOW_BYTES) return;
-    const production = this.making?.file === file ? this.making.production : undefined;
-    const length = Math.min(SNAPSHOT_MESSAGE_BYTES, file.sizeBytes - offset);
-    if (production !== undefined && offset + length > production.readableBytes) return;
-    const { path } = production ?? file;
-    if ((this.ports.disk.size(path) ?? 0) < (production?.readableBytes ?? file.sizeBytes)) {
-      // The file was cut or deleted. The next transfer makes another.
-      if (this.file === file) this.file = undefined;
-      this.finish(transfer, NO_INDEX);
-      return;
-    }
-    const bytes = this.ports.disk.read(path, offset, length);
+    const bytes = file.stream ? this.readStream(transfer, file, file.stream) : this.readFile(transfer, file);
+    if (bytes === undefined) return;
     transfer.sent += bytes.length;
     this.ports.send(transfer.to, { kind: 'chunk', file: file.id, offset, bytes });
     this.sendChunks(transfer, file);
   }
 
+  private readStream(transfer: Transfer, file: SnapshotFile, stream: ImageStream): Uint8Array | undefined {
+    try {
+      const bytes = stream.chunkAt(transfer.sent);
+      if (bytes !== undefined) return bytes;
+    } catch (error) {
+      this.giveUp(file, imageFailure(error));
+      return undefined;
+    }
+    file.sizeBytes = stream.readBytes;
+    this.offer(transfer, file);
+    return undefined;
+  }
+
+  private readFile(transfer: Transfer, file: SnapshotFile): Uint8Array | undefined {
+    const offset = transfer.sent;
+    const production = this.making?.file === file ? this.making.production : undefined;
+    const length = Math.min(SNAPSHOT_MESSAGE_BYTES, file.sizeBytes - offset);
+    if (production !== undefined && offset + length > production.readableBytes) return undefined;
+    const { path } = production ?? file;
+    if ((this.ports.disk.size(path) ?? 0) < (production?.readableBytes ?? file.sizeBytes)) {
+      // The file was cut or deleted. The next transfer makes another.
+      if (this.file === file) this.file = undefined;
+      this.finish(transfer, NO_INDEX);
+      return undefined;
+    }
+    return this.ports.disk.read(path, offset, length);
+  }
+
   private finish(transfer: Transfer, index: LogIndex): void {
-    this.transfers.delete(transfer.to);
+    this.cancel(transfer.to);
+    if (index !== NO_INDEX) this.served.set(transfer.to, index);
     const milliseconds = this.ports.clock.nowMs() - transfer.offeredAtMs;
     this.ports.finished(transfer.to, index, transfer.acknowledged, milliseconds);
   }

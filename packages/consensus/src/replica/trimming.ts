@@ -91,7 +91,7 @@ export interface LogTrimmerPorts {
   readonly clock: Pick<Clock, 'nowMs'>;
   /** The index last reported to the core as applied. */
   appliedIndex(): LogIndex;
-  readonly snapshots: Pick<SnapshotExchange, 'neededAfter' | 'keepsFile' | 'makeRoom'>;
+  readonly snapshots: Pick<SnapshotExchange, 'neededAfter' | 'served' | 'keepsFile' | 'makeRoom'>;
   readonly room: DiskRoom;
   /** The journal is trimmed. The core and the snapshot files follow. */
   trimmed(index: LogIndex): void;
@@ -163,8 +163,20 @@ export class LogTrimmer {
   private trim(): void {
     const { machine, options } = this.ports;
     const facts = this.facts();
-    const target = trimTarget(facts, machine.durableIndex, this.ports.snapshots.neededAfter, options);
+    const target = trimTarget(facts, machine.durableIndex, this.neededAfter(facts), options);
     if (target > facts.trimmedIndex) this.trimTo(target);
+  }
+
+  /** A member that has just got its snapshot still needs the entries that came meanwhile. Else it would need the next snapshot. */
+  private neededAfter({ trimmedIndex }: TrimmingFacts): number | undefined {
+    const { core, snapshots } = this.ports;
+    const needs: number[] = snapshots.neededAfter === undefined ? [] : [snapshots.neededAfter];
+    for (const { id, matchIndex } of core.status().progress) {
+      const index = snapshots.served.get(id);
+      if (index !== undefined && Math.max(index, matchIndex) >= trimmedIndex)
+        needs.push(Math.max(index, matchIndex));
+    }
+    return needs.length === 0 ? undefined : Math.min(...needs);
   }
 
   private trimTo(target: number): void {

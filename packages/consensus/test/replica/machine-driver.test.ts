@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Effect } from '../../src/core/effects.ts';
 import { DiskFailure } from '../../src/journal/journal-error.ts';
 import { APPLY_ENTRIES_PER_TURN } from '../../src/replica/limits.ts';
-import { restoreFromFile } from '../../src/replica/machine-driver.ts';
+import { restoreSnapshot } from '../../src/replica/snapshot-restore.ts';
 import { GROUP_ZERO, logIndex, ticket } from '../../src/vocabulary/numbers.ts';
 import { entries, putSnapshot, ReplicaBench } from './scripted-core.ts';
 
@@ -124,8 +124,7 @@ for (const step of ['write', 'finish'] as const)
     const { machine, disk } = bench;
     const ports = { machine, disk, group: GROUP_ZERO, clock: { nowMs: () => 0, defer: () => {} } };
     const reports: string[] = [];
-    restoreFromFile(ports, putSnapshot(bench, 5, ['a']), (failure, error) =>
-      reports.push(`${error?.kind}: ${failure}`),
-    );
+    putSnapshot(bench, 5, ['a']);
+    restoreSnapshot(ports, logIndex(5), (failure, error) => reports.push(`${error?.kind}: ${failure}`));
     assert.match(reports.join(), /^full: .* no space is left for state/);
   });

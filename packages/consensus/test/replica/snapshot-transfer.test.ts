@@ -4,48 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ProtocolName } from '../../src/core/core.ts';
 import type { PartialImages } from '../../src/core/ports.ts';
 import { SNAPSHOT_KEPT_ELECTION_TIMEOUTS } from '../../src/replica/limits.ts';
 import { decodeSnapshotMessage, GROWING } from '../../src/replica/snapshot-messages.ts';
 import { Cluster, ELECTION_TIMEOUT_TICKS, type Member } from './cluster-harness.ts';
+import { assertSameState, kinds, laggingCluster, run, TRIMMING } from './lagging-cluster.ts';
 import { ToyMachine } from './toy-machine.ts';
-
-const TRIMMING = { snapshotCount: 20, catchUpEntries: 5 };
-
-function run(cluster: Cluster, from: number, to: number, padding = ''): void {
-  const leader = cluster.elect();
-  for (let i = from; i <= to; i++) {
-    cluster.propose(leader, `${i}${padding}`);
-    cluster.settle();
-  }
-  cluster.tick(3);
-}
-
-/** A cluster whose third member was down while the log was trimmed beyond its last entry. */
-function laggingCluster(
-  protocol: ProtocolName,
-  padding = '',
-): { cluster: Cluster; leader: Member; laggard: Member } {
-  const cluster = new Cluster({ protocol, trimming: TRIMMING });
-  const leader = cluster.elect();
-  const laggard = cluster.members.find((member) => member !== leader)!;
-  run(cluster, 1, 10, padding);
-  cluster.crash(laggard);
-  run(cluster, 11, 100, padding);
-  assert(leader.replica!.status().trimmedIndex > 50);
-  return { cluster, leader, laggard };
-}
-
-/** Compares without printing megabytes of differences. */
-function assertSameState(member: Member, other: Member): void {
-  assert.equal(member.machine.bodies.length, other.machine.bodies.length);
-  assert(member.machine.bodies.every((body, i) => body === other.machine.bodies[i]));
-}
-
-function kinds(member: Member): string[] {
-  return member.events.map(({ kind }) => kind);
-}
 
 for (const protocol of ['raft', 'paxos'] as const) {
   test(`${protocol}: a partial image is made for each transfer, and refused if it does not fit`, (context) => {

@@ -4,7 +4,13 @@
  */
 import { ByteReader, latin1Decode, latin1Encode } from '../../src/bytes/reader.ts';
 import { ByteWriter } from '../../src/bytes/writer.ts';
-import type { PartialImages, StateImage, StateMachine, StateRestore } from '../../src/core/ports.ts';
+import type {
+  ImageStreams,
+  PartialImages,
+  StateImage,
+  StateMachine,
+  StateRestore,
+} from '../../src/core/ports.ts';
 import { DiskRoom } from '../../src/replica/disk-room.ts';
 import { decodeEnvelope } from '../../src/replica/proposals.ts';
 import type { Entry } from '../../src/vocabulary/entry.ts';
@@ -47,6 +53,13 @@ export class ToyMachine implements StateMachine {
   /** What the `partialImages` of all machines do, if a test wants any. */
   static partialImages: PartialImages | undefined;
   readonly partialImages = ToyMachine.partialImages;
+  static hasStreams = false;
+  readonly streams = ToyMachine.hasStreams ? this.toyStreams() : undefined;
+  /** The pieces of received images, by index. They survive a crash. */
+  kept = new Map<number, Uint8Array[]>();
+  openImages = 0;
+  heldBytes = 0;
+  arrivals = 0;
 
   constructor(options: ToyMachineOptions, durable: ToyState = EMPTY) {
     this.options = options;
@@ -58,7 +71,7 @@ export class ToyMachine implements StateMachine {
 
   /** The machine as it is after a restart. */
   afterCrash(options: ToyMachineOptions): ToyMachine {
-    return new ToyMachine(options, this.durable);
+    return Object.assign(new ToyMachine(options, this.durable), { kept: new Map(this.kept) });
   }
 
   get appliedIndex(): LogIndex {
@@ -112,6 +125,7 @@ export class ToyMachine implements StateMachine {
     const bytes = writer.finish();
     const pieceBytes = this.options.pieceBytes ?? 4096;
     let at = 0;
+    this.openImages++;
     return {
       index: taken.index,
       next: () => {
@@ -120,7 +134,50 @@ export class ToyMachine implements StateMachine {
         at += piece.length;
         return piece;
       },
-      close: () => {},
+      heldBytes: () => this.heldBytes,
+      close: () => void this.openImages--,
+    };
+  }
+
+  private toyStreams(): ImageStreams {
+    return {
+      areAgreed: () => true,
+      receive: (index) => {
+        const pieces: Uint8Array[] = [];
+        this.arrivals++;
+        return {
+          write: (piece) => void pieces.push(piece),
+          waits: () => false,
+          keep: (done) =>
+            this.options.schedule(() => {
+              this.arrivals--;
+              this.kept.set(index, pieces);
+              done(undefined);
+            }),
+          abort: () => void this.arrivals--,
+        };
+      },
+      kept: (index) => {
+        const pieces = this.kept.get(index);
+        if (pieces === undefined) return undefined;
+        const restore = this.beginRestore(index);
+        let next = 0;
+        const prepare = (): boolean => {
+          if (next < pieces.length) restore.write(pieces[next++]!);
+          return next < pieces.length;
+        };
+        return {
+          prepare,
+          finish(done) {
+            while (prepare());
+            restore.finish(done);
+          },
+          abort() {},
+        };
+      },
+      discard: (isStale) => {
+        for (const index of this.kept.keys()) if (isStale(index)) this.kept.delete(index);
+      },
     };
   }
 

@@ -13,6 +13,8 @@
  * ../../test/backend/contract-suite.ts.
  */
 
+import type { DiskCallback } from '@synod/consensus';
+
 /** The number of a table, from 0 to 254. Part of the store's format. */
 export type Table = number;
 
@@ -69,6 +71,8 @@ export interface Backend extends BackendReader {
   view(): BackendView;
   /** Begins an empty store that is filled and then replaces this one in one durable step. */
   beginReplace(): BackendReplacement;
+  /** Without them, a snapshot is a file before it is a store. */
+  readonly received?: ReceivedStores;
   /**
    * Returns unused space to the disk. Reads and writes go on, commits wait. An error leaves the store as it was. A
    * call during another one ends together with it.
@@ -86,14 +90,33 @@ export interface Backend extends BackendReader {
 }
 
 export interface BackendView extends BackendReader {
+  /** By how much the store has grown, because it cannot use the pages of this view again. */
+  heldBytes?(): number;
   close(): void;
 }
 
-export interface BackendReplacement {
+export interface BackendReplacement extends FilledStore {
   put(table: Table, key: Uint8Array, value: Uint8Array): void;
+}
+
+export interface FilledStore {
   /** Reads what was put. Nothing is put after this call. */
   rows?(): BackendReader;
   /** When it returns, reads see the new rows. `done` is called once they are durable. */
   finish(done: (error: Error | undefined) => void): void;
   abort(): void;
+}
+
+/** The stores that other members have sent, by their applied index. See `ImageStreams`. */
+export interface ReceivedStores {
+  begin(index: number): ArrivingStore;
+  /** A store that was kept. Its `abort` leaves it there. Undefined: it is missing or damaged. */
+  open(index: number): FilledStore | undefined;
+  discard(isStale: (index: number) => boolean): void;
+}
+
+export interface ArrivingStore extends Pick<BackendReplacement, 'put' | 'abort'> {
+  waits(resume: () => void): boolean;
+  /** The store survives a power cut from `done` on. */
+  keep(done: DiskCallback): void;
 }

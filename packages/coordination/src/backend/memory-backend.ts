@@ -8,6 +8,8 @@ import {
   type BackendReader,
   type BackendReplacement,
   type BackendView,
+  type FilledStore,
+  type ReceivedStores,
   type Row,
   type ScanOptions,
   TABLE,
@@ -82,6 +84,8 @@ export class MemoryBackend implements Backend {
   private current = new Tables();
   /** What a crash leaves. */
   private committed = new Tables();
+  /** The received stores that a crash leaves. */
+  private kept = new Map<number, Tables>();
   /** Written since the last call of `commit`. */
   private fresh: Write[] = [];
   private readonly defer: (job: () => void) => void;
@@ -167,16 +171,42 @@ export class MemoryBackend implements Backend {
       rows: () => tables,
       finish: (done) => {
         hasEnded = true;
-        this.current = tables;
-        this.fresh = [];
-        const replaced = tables.copy();
-        this.enqueue({ rows: 0, ahead: [], done, change: () => replaced });
+        this.replaceBy(tables, done);
       },
       abort: () => {
         hasEnded = true;
       },
     };
   }
+
+  readonly received: ReceivedStores = {
+    begin: (index) => {
+      const tables = new Tables();
+      let life = this.lives;
+      return {
+        put: (table, key, value) => tables.write({ table, key: latin1Decode(key), value: value.slice() }),
+        waits: () => false,
+        keep: (done) =>
+          this.defer(() => {
+            if (life !== this.lives) return;
+            this.kept.set(index, tables);
+            done(undefined);
+          }),
+        abort() {
+          life = -1;
+        },
+      };
+    },
+    open: (index): FilledStore | undefined => {
+      const tables = this.kept.get(index);
+      return (
+        tables && { rows: () => tables, finish: (done) => this.replaceBy(tables.copy(), done), abort() {} }
+      );
+    },
+    discard: (isStale) => {
+      for (const index of this.kept.keys()) if (isStale(index)) this.kept.delete(index);
+    },
+  };
 
   get pendingRows(): number {
     return this.commits.reduce((sum, { rows }) => sum + rows, this.fresh.length);
@@ -209,11 +239,19 @@ export class MemoryBackend implements Backend {
     const copy = new MemoryBackend(this.defer, this.commitRowsMax);
     copy.committed = this.committed.copy();
     copy.current = this.committed.copy();
+    copy.kept = new Map(this.kept);
     return copy;
   }
 
   async close(): Promise<void> {
     this.commits.length = 0;
+  }
+
+  private replaceBy(tables: Tables, done: (error: Error | undefined) => void): void {
+    this.current = tables;
+    this.fresh = [];
+    const replaced = tables.copy();
+    this.enqueue({ rows: 0, ahead: [], done, change: () => replaced });
   }
 
   private write(write: Write): void {

@@ -46,6 +46,10 @@ export class ViewImage implements StateImage {
     return piece.done ? undefined : piece.value;
   }
 
+  heldBytes(): number {
+    return this.view.heldBytes?.() ?? 0;
+  }
+
   close(): void {
     this.bytes.return(undefined);
     this.view.close();

@@ -12,6 +12,7 @@ import {
   assert,
   type Entry,
   type Envelope,
+  type ImageStreams,
   type LogIndex,
   logIndex,
   type StateImage,
@@ -23,7 +24,7 @@ import { alarmsModule } from '../alarms/alarms-module.ts';
 import { authModule } from '../auth/auth-module.ts';
 import type { AuthState } from '../auth/auth-state.ts';
 import type { Rights } from '../auth/rights.ts';
-import { type Backend, TABLE } from '../backend/backend.ts';
+import { type Backend, type BackendReader, TABLE } from '../backend/backend.ts';
 import type { WatchHistory } from '../keyspace/history.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type {
@@ -48,7 +49,6 @@ import type { ReadonlySortedKeys } from '../order/sorting.ts';
 import { APPLY_LIMITS, type ApplyLimits, ApplyMeter } from '../state/apply-meter.ts';
 import type { Refusal } from '../state/caller.ts';
 import { LaterRelease } from '../state/later-release.ts';
-import type { LoadSteps } from '../state/load-steps.ts';
 import { encodeMeta, META_KEY, readMeta } from '../state/meta-row.ts';
 import type { LeaseChange, StateChanges } from '../state/state-changes.ts';
 import { StateHash } from '../state/state-hash.ts';
@@ -60,14 +60,15 @@ import type {
   StateResult,
 } from '../state/state-module.ts';
 import type { FailureOf, Key, LeaseId, MemberFacts, Revision } from '../state/values.ts';
-import { type ClusterVersion, versionsModule } from '../versions/versions-module.ts';
+import { type ClusterVersion, STREAMS_VERSION, versionsModule } from '../versions/versions-module.ts';
 import { decodeCaller, openEnvelope, readCommands } from './command-codec.ts';
 import type { CommandResult, MachineFailure } from './commands.ts';
-import { ImageReader, ViewImage } from './image.ts';
+import { ViewImage } from './image.ts';
 import type { AuthFacts, Machine, MachineObserver, MachineOutputs, StoreBacklog } from './machine-api.ts';
 import { OpenedModules } from './opened-modules.ts';
 import { Origins } from './origins.ts';
 import { SHIPPED_MODULES, type StateModules } from './registry.ts';
+import { type RestoredMachine, restoreOf, streamsOf } from './restores.ts';
 
 export interface MachineOptions {
   readonly backend: Backend;
@@ -117,6 +118,8 @@ export class CoordinationMachine implements Machine {
   private readonly origins: Origins;
   private readonly roster: ObserverRoster | undefined;
   private readonly meter: ApplyMeter;
+  private readonly restored: RestoredMachine;
+  readonly streams: ImageStreams | undefined;
   private underWay: EntryUnderWay | undefined = undefined;
   /** Jobs that wait until the machine is at rest. */
   private waiting: (() => void)[] = [];
@@ -149,6 +152,16 @@ export class CoordinationMachine implements Machine {
     this.roster = this.modules.has(observersModule.name) ? this.state(observersModule) : undefined;
     if (this.roster !== undefined) this.roster.lifeEnded = (id) => this.origins.forget(id);
     this.meter = new ApplyMeter(options.applyLimits ?? APPLY_LIMITS);
+    this.restored = {
+      modules: this.modules,
+      takesStreams: () => this.clusterVersion >= STREAMS_VERSION,
+      prepareLoad: (rows) => {
+        this.requireKnownVersion(rows);
+        return this.opened.prepareLoad(rows);
+      },
+      switchTo: (...words) => this.switchTo(...words),
+    };
+    this.streams = backend.received && streamsOf(this.restored, backend.received);
     this.load();
     this.durable = this.applied;
   }
@@ -362,43 +375,31 @@ export class CoordinationMachine implements Machine {
   }
 
   beginRestore(index: LogIndex): StateRestore {
-    const replacement = this.backend.beginReplace();
-    const reader = new ImageReader(replacement, this.modules);
-    let steps: LoadSteps<() => void> | undefined;
-    let loadModules: (() => void) | undefined;
-    return {
-      write: (piece) => reader.write(piece),
-      abort: () => replacement.abort(),
-      prepare: () => {
-        reader.end();
-        if (replacement.rows === undefined) return false;
-        steps ??= this.opened.prepareLoad(replacement.rows());
-        const step = steps.next();
-        if (step.done === true) loadModules = step.value;
-        return step.done !== true;
-      },
-      finish: (done) => {
-        reader.end();
-        assert(this.isAtRest, 'no entry is partly applied when the state is replaced');
-        replacement.finish((error) => {
-          if (error === undefined && this.applied === index) this.durable = index;
-          done(error);
-        });
-        this.restores++;
-        this.load(loadModules);
-        assert(this.applied === index, `an image of ${index} holds the state at ${index}`);
-        this.outputs.restored();
-      },
-    };
+    return restoreOf(this.restored, this.backend.beginReplace(), index);
+  }
+
+  private switchTo(...[store, index, loadModules, done]: Parameters<RestoredMachine['switchTo']>): void {
+    assert(this.isAtRest, 'no entry is partly applied when the state is replaced');
+    store.finish((error) => {
+      if (error === undefined && this.applied === index) this.durable = index;
+      done(error);
+    });
+    this.restores++;
+    this.load(loadModules);
+    assert(this.applied === index, `an image of ${index} holds the state at ${index}`);
+    this.outputs.restored();
   }
 
   private load(loadModules = () => this.opened.load()): void {
-    const meta = readMeta(this.backend);
-    const { clusterVersion = 1 } = meta ?? {};
-    if (clusterVersion > this.modules.version) throw new LaterRelease({ clusterVersion });
-    this.applied = logIndex(meta?.appliedIndex ?? 0);
+    this.requireKnownVersion(this.backend);
+    this.applied = logIndex(readMeta(this.backend)?.appliedIndex ?? 0);
     loadModules();
     this.origins.load();
+  }
+
+  private requireKnownVersion(rows: BackendReader): void {
+    const { clusterVersion = 1 } = readMeta(rows) ?? {};
+    if (clusterVersion > this.modules.version) throw new LaterRelease({ clusterVersion });
   }
 
   private tellWaiting(): void {

@@ -27,10 +27,13 @@ export interface VersionRaised {
 export const FIRST_VERSION = 1;
 /** From this version on, a rise waits for the end of a trial. The version itself changes no format. */
 export const FIRST_TRIAL_VERSION = 12;
+/** From this version on, a snapshot is sent as a stream, and its receiver keeps it as a store. */
+export const STREAMS_VERSION = 13;
 
 /** By version, from the first trial on: the features that wait for it. `synod upgrade status` lists them. */
 export const FEATURES_OF_VERSION: Readonly<Record<number, readonly string[]>> = {
   [FIRST_TRIAL_VERSION]: [],
+  [STREAMS_VERSION]: ['catch-up without a snapshot file'],
 };
 
 /** For a request that needs a later cluster version. */
@@ -71,6 +74,8 @@ export const versionsModule: StateModule<RaiseVersionCommand, VersionRaised, Clu
   name: 'versions',
   tables: [],
   tags: [RAISE_TAG],
+  // Every group has this module.
+  revisedIn: STREAMS_VERSION,
   write(writer: ByteWriter, { version }) {
     writer.u8(RAISE_TAG);
     writer.varint(version);

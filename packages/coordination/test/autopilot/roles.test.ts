@@ -77,7 +77,7 @@ test('a learner’s row of an earlier release is no spare, and keeps its bytes',
 });
 
 test('autopilot does not raise the version of other groups, which would shut out members during an upgrade', () => {
-  assert.equal(new StateModules(BASE_MODULES as never).version, REPAIR_VERSION);
+  assert.equal(new StateModules(BASE_MODULES as never).versionAt(12), REPAIR_VERSION);
 });
 
 test('O10: of the steps that two leaders have planned, only the first counts', () => {

@@ -292,6 +292,32 @@ export function backendContract(name: string, create: () => Promise<BackendUnder
     return after;
   });
 
+  check(
+    'a received store lasts from `keep` on, and replaces the rows only when it is finished',
+    async (subject) => {
+      subject.backend.put(TABLE.revisions, bytes('old'), bytes('1'));
+      await commit(subject.backend);
+      for (const index of [7, 8, 8, 9]) {
+        const store = subject.backend.received!.begin(index);
+        for (const name of ['b', 'c', 'a', 'c']) store.put(TABLE.revisions, bytes(name), bytes(`${index}`));
+        if (index < 9) assert.ifError(await new Promise((resolve) => store.keep(resolve)));
+        else store.abort();
+      }
+      const restarted = await subject.powerCut();
+      const { backend } = restarted;
+      backend.received!.discard((index) => index === 7);
+      assert.deepEqual([backend.received!.open(7), backend.received!.open(9)], [undefined, undefined]);
+      const store = backend.received!.open(8)!;
+      assert.deepEqual([rows(backend), rows(store.rows!())], [['old=1'], ['a=8', 'b=8', 'c=8']]);
+      assert.ifError(await new Promise((resolve) => store.finish(resolve)));
+      backend.put(TABLE.revisions, bytes('d'), bytes('2'));
+      await commit(backend);
+      const after = await restarted.powerCut();
+      assert.deepEqual(rows(after.backend), ['a=8', 'b=8', 'c=8', 'd=2']);
+      return after;
+    },
+  );
+
   check('a replacement that was aborted leaves no trace', async (subject) => {
     const { backend } = subject;
     backend.put(TABLE.revisions, bytes('old'), bytes('1'));

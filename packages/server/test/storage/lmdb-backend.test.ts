@@ -3,11 +3,13 @@
  * disk.
  */
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type ScanOptions, TABLE } from '@synod/coordination';
+import { rowKey } from '@synod/coordination/keyspace/row.ts';
+import { encodeMeta, META_KEY } from '@synod/coordination/state/meta-row.ts';
 import { type BackendUnderTest, backendContract } from '../../../coordination/test/backend/contract-suite.ts';
 import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
 import { prepareStoreFile } from '../../src/engine/storage/store-file.ts';
@@ -196,4 +198,30 @@ test('a scan that borrows its rows may pause after each, while others read', asy
   view.close();
   await dispose();
   assert.deepEqual(rows, ['11', '22', '33', '44', '66']);
+});
+
+test('a received store has full pages and a checksum, and counts as missing once it is damaged', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-lmdb-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const first = new LmdbBackend({ directory });
+  const store = first.received.begin(5);
+  store.put(
+    TABLE.meta,
+    META_KEY,
+    encodeMeta({ appliedIndex: 5, revision: 1, compactedTo: -1, clusterVersion: 13 }),
+  );
+  for (let row = 0; row < 25_000; row++) store.put(TABLE.revisions, rowKey(row, 0), Buffer.alloc(178, 'v'));
+  assert.ifError(await new Promise((resolve) => store.keep(resolve)));
+  await first.close();
+  const path = join(directory, 'state.received-5.lmdb');
+  const bytes = readFileSync(path);
+  assert.ok(bytes.length < 1.1 * 25_000 * 202, `${bytes.length}`);
+  assert.equal(prepareStoreFile(path), undefined);
+  writeFileSync(
+    path,
+    bytes.fill('w', bytes.indexOf('vvvv', bytes.length >>> 1), bytes.indexOf('vvvv', bytes.length >>> 1) + 1),
+  );
+  const second = new LmdbBackend({ directory });
+  assert.equal(second.received.open(5), undefined);
+  await second.close();
 });

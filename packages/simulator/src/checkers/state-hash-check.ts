@@ -1,5 +1,5 @@
 /** S1, S8: the state at an index is the same on every member. */
-import type { Entry, LogIndex, StateImage, StateMachine, StateRestore } from '@synod/consensus';
+import type { Entry, ImageStreams, LogIndex, StateImage, StateMachine, StateRestore } from '@synod/consensus';
 import type { CoordinationMachine } from '@synod/coordination';
 import { require } from '../model/rule-broken.ts';
 
@@ -47,6 +47,10 @@ export class HashedMachine implements StateMachine {
 
   get isSettled(): boolean {
     return this.machine.isSettled;
+  }
+
+  get streams(): ImageStreams | undefined {
+    return this.machine.streams;
   }
 
   waitsForStore(go: () => void): boolean {

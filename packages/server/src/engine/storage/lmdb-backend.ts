@@ -8,9 +8,8 @@
  * sees the tree as it was when it began.
  */
 import { chmodSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { assert } from '@synod/consensus';
-import { DiskFailure } from '@synod/consensus/journal/journal-error.ts';
 import type {
   Backend,
   BackendReader,
@@ -21,13 +20,13 @@ import type {
   Table,
 } from '@synod/coordination';
 import { closeToOthers } from '@synod/network/files/durable-files.ts';
-import { toDiskError } from '@synod/runtime/storage/disk-error.ts';
 import { RESERVE_BYTES_MAX } from '@synod/runtime/volume/limits.ts';
 import { mebibytes, spaceNow } from '@synod/runtime/volume/volume-space.ts';
 import { commitParts } from './commit-parts.ts';
-import { inPlainWords, LmdbEnvironment, removeEnvironment, syncDirectory } from './lmdb-environment.ts';
+import { LmdbEnvironment, onDisk, removeEnvironment, syncDirectory } from './lmdb-environment.ts';
 import { mergedScan } from './merged-scan.ts';
 import { Overlay, REMOVED } from './overlay.ts';
+import { LmdbReceivedStores } from './received-stores.ts';
 
 /** In the backend's directory: the store in use, and one that is being filled. */
 export const STATE_FILE = 'state.lmdb';
@@ -77,6 +76,7 @@ export interface RowWatcher {
 
 export class LmdbBackend implements Backend {
   watcher: RowWatcher | undefined = undefined;
+  readonly received: LmdbReceivedStores;
   private readonly options: LmdbBackendOptions;
   private environment: LmdbEnvironment;
   /** Rows written since the last call of `commit`. */
@@ -106,6 +106,7 @@ export class LmdbBackend implements Backend {
     this.options = options;
     removeEnvironment(join(options.directory, ASIDE));
     tidy(options.directory);
+    this.received = new LmdbReceivedStores(options.directory, (...store) => this.replaceBy(...store));
     this.environment = new LmdbEnvironment(join(options.directory, STATE_FILE));
     if (options.acceptsWrongRows) this.environment.acceptRows();
   }
@@ -176,9 +177,14 @@ export class LmdbBackend implements Backend {
     // Sealed overlays never change. The current one does, so it is copied.
     const overlays = [this.fresh.copy(), ...this.overlays().slice(1)];
     const openedMs = performance.now();
+    const before = this.sizes();
     let isOpen = true;
     this.openViews++;
     return {
+      heldBytes: () => {
+        const { totalBytes, usedBytes } = this.sizes();
+        return Math.max(0, totalBytes - before.totalBytes - Math.max(0, usedBytes - before.usedBytes));
+      },
       get: (table, key) => getThrough(overlays, reader, table, key),
       scan: (table, options) => scanThrough(overlays, reader, table, options),
       close: () => {
@@ -199,14 +205,14 @@ export class LmdbBackend implements Backend {
     return {
       put: (table, key, value) => onDisk(aside, () => environment.fill(table, key, value)),
       rows: () => {
-        onDisk(aside, () => environment.writeFilling());
+        onDisk(aside, () => environment.endFill());
         return environment;
       },
-      finish: (done) => {
-        onDisk(aside, () => this.finishReplace(environment, done));
-        this.watcher?.replaced();
+      finish: (done) => this.replaceBy(environment, aside, done),
+      abort: () => {
+        removeEnvironment(aside);
+        void environment.close();
       },
-      abort: () => void environment.close().then(() => removeEnvironment(aside)),
     };
   }
 
@@ -221,6 +227,7 @@ export class LmdbBackend implements Backend {
     this.closed = true;
     await this.copying;
     await this.writing;
+    await this.received.close();
     await this.environment.close();
   }
 
@@ -354,9 +361,13 @@ export class LmdbBackend implements Backend {
    * Syncs the new store, renames it over the old one, and uses it. The rename happens before this returns, and is
    * durable when `done` is called. After a power cut either store is there, complete.
    */
-  private finishReplace(environment: LmdbEnvironment, done: (error: Error | undefined) => void): void {
-    const lateError = environment.syncNow();
-    renameSync(environment.path, join(this.options.directory, STATE_FILE));
+  private replaceBy(
+    environment: LmdbEnvironment,
+    path: string,
+    done: (error: Error | undefined) => void,
+  ): void {
+    const lateError = onDisk(path, () => environment.syncNow());
+    onDisk(path, () => renameSync(path, join(this.options.directory, STATE_FILE)));
     const old = this.environment;
     this.environment = environment;
     this.knownSizes = undefined;
@@ -367,20 +378,11 @@ export class LmdbBackend implements Backend {
     syncDirectory(this.options.directory, async (error) =>
       process.nextTick(done, error ?? (await lateError)),
     );
+    this.watcher?.replaced();
   }
 }
 
 function waitsNoMore(): void {}
-
-/** Marks errors of the system and of LMDB, which have a code, so that they are not reported as bugs. */
-function onDisk<Result>(path: string, step: () => Result): Result {
-  try {
-    return step();
-  } catch (error) {
-    if (!(error instanceof Error && 'code' in error)) throw error;
-    throw new DiskFailure(toDiskError(path, inPlainWords(error, dirname(path))));
-  }
-}
 
 /** Removes unfinished copies of an earlier start, and makes the stores readable for their owner only. */
 function tidy(directory: string): void {

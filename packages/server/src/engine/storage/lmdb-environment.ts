@@ -2,12 +2,16 @@
  * One LMDB environment: a single file with all tables. Keys are prefixed with the number of their table. Every
  * transaction is synced; no setting trades durability for speed.
  */
-import { closeSync, fstatSync, fsync, fsyncSync, openSync, rmSync, writeFileSync } from 'node:fs';
+import { close, closeSync, fstatSync, fsync, fsyncSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { latin1Decode, useLatin1Decoder } from '@synod/consensus';
+import { DiskFailure } from '@synod/consensus/journal/journal-error.ts';
 import { type BackendReader, type Row, type ScanOptions, TABLE, type Table } from '@synod/coordination';
 import { syncAhead, syncPath } from '@synod/network/files/durable-files.ts';
+import { crc32 } from '@synod/runtime/checksums/fast-crc.ts';
+import { toDiskError } from '@synod/runtime/storage/disk-error.ts';
 import { spaceNow } from '@synod/runtime/volume/volume-space.ts';
 import { open, type RootDatabase, TransactionFlags } from 'lmdb';
 import { type OverlayWrite, REMOVED } from './overlay.ts';
@@ -78,12 +82,14 @@ export class LmdbEnvironment implements BackendReader {
   private readonly database: Database;
   /** Open as long as the environment, to sync the file whatever its current name is. */
   private readonly descriptor: number;
-  /** Rows of a replacement that are not part of a transaction yet. */
-  private filling: { readonly table: Table; readonly key: string; readonly value: Uint8Array }[] = [];
-  /** Holds their values, and is used again for the next transaction. */
-  private fillingValues: Uint8Array | undefined;
-  /** Bytes of their values. */
-  private fillingBytes = 0;
+  /** Rows of a replacement that are not part of a transaction yet: each key with its table, and then its value. */
+  private filling: Uint8Array = NO_BYTES;
+  /** Where each of those keys and values ends. */
+  private fillingEnds: number[] = [];
+  /** The highest key of the replacement. */
+  private lastFilled: Uint8Array = NO_BYTES;
+  /** Whether the replacement gets a checksum. */
+  private fillsSum = false;
   private unsyncedBytes = 0;
   /** The sync of a replacement that runs in the background. */
   private fillSync: Promise<void> | undefined;
@@ -146,19 +152,45 @@ export class LmdbEnvironment implements BackendReader {
     return writing;
   }
 
-  /** Adds a row to a store that is not in use yet. Durable only after `syncNow`. */
+  /** Adds a row to a store that is not in use yet. Durable only after `syncNow`, or `endFill` and `syncFill`. */
   fill(table: Table, key: Uint8Array, value: Uint8Array): void {
-    if (this.filling.length >= FILL_ROWS || this.fillingBytes + value.length > FILL_BYTES) {
+    const bytes = 1 + key.length + value.length;
+    if (this.fillingEnds.length >= 2 * FILL_ROWS || (this.fillingEnds.at(-1) ?? 0) + bytes > FILL_BYTES) {
       this.writeFilling();
-      this.syncFill();
+      this.syncMeanwhile();
     }
-    if (this.fillingValues === undefined || value.length > this.fillingValues.length)
-      this.fillingValues = new Uint8Array(Math.max(FILL_BYTES, value.length));
-    const copy = this.fillingValues.subarray(this.fillingBytes, this.fillingBytes + value.length);
-    copy.set(value);
-    this.filling.push({ table, key: latin1Decode(key), value: copy });
-    this.fillingBytes += value.length;
-    this.unsyncedBytes += key.length + value.length;
+    if (bytes > this.filling.length) this.filling = new Uint8Array(Math.max(FILL_BYTES, bytes));
+    const start = this.fillingEnds.at(-1) ?? 0;
+    this.filling[start] = table;
+    this.filling.set(key, start + 1);
+    this.filling.set(value, start + 1 + key.length);
+    this.fillingEnds.push(start + 1 + key.length, start + bytes);
+    this.fillsSum ||= table === TABLE.meta && allowsSum(value);
+    this.unsyncedBytes += bytes;
+  }
+
+  /** Whether a caller of `fill` should pause, so that the thread need not wait for the disk. If so, `resume` is called later. */
+  waitsForDisk(resume: () => void): boolean {
+    if (this.fillSync === undefined || this.unsyncedBytes < FILL_UNSYNCED_BYTES_MAX - 2 * FILL_BYTES)
+      return false;
+    void this.fillSync.then(() => setImmediate(resume));
+    return true;
+  }
+
+  /** Makes all rows of `fill` readable. */
+  endFill(): void {
+    if (this.filling.length === 0) return;
+    this.writeFilling(this.fillsSum);
+    this.filling = NO_BYTES;
+  }
+
+  /** As `syncNow`, off the thread. */
+  async syncFill(): Promise<void> {
+    const synced = promisify(fsync)(this.descriptor);
+    this.writing = synced.catch(ended);
+    await synced;
+    await this.fillSync;
+    if (this.fillError !== undefined) throw this.fillError;
   }
 
   /** Makes the rows count as correct from the next transaction on. */
@@ -172,8 +204,7 @@ export class LmdbEnvironment implements BackendReader {
    */
   syncNow(): Promise<Error | undefined> {
     if (this.fillError !== undefined) throw this.fillError;
-    this.writeFilling();
-    this.fillingValues = undefined;
+    this.endFill();
     fsyncSync(this.descriptor);
     return Promise.resolve(this.fillSync).then(() => this.fillError);
   }
@@ -236,7 +267,8 @@ export class LmdbEnvironment implements BackendReader {
     await this.database.committed.then(ended, ended);
     if (this.openReads > 0) await new Promise<void>((resolve) => (this.whenUnread = resolve));
     await this.database.close();
-    closeSync(this.descriptor);
+    // The last close of a replaced file frees all its pages.
+    await promisify(close)(this.descriptor);
   }
 
   private async writeInTurn(writes: Iterable<OverlayWrite>): Promise<Error | undefined> {
@@ -342,30 +374,35 @@ export class LmdbEnvironment implements BackendReader {
     if (this.openReads === 0) this.whenUnread?.();
   }
 
-  writeFilling(): void {
-    const rows = this.filling;
-    this.filling = [];
-    this.fillingBytes = 0;
-    const isNew = this.newRowTest();
+  /** Rows that come in order are appended, which fills their pages. So the checksum, whose key is the highest, comes last. */
+  private writeFilling(withSum = false): void {
+    const { database, filling, fillingEnds: ends } = this;
+    this.fillingEnds = [];
     const { ABORTABLE, SYNCHRONOUS_COMMIT, NO_SYNC_FLUSH } = TransactionFlags;
-    this.database.transactionSync(
+    database.transactionSync(
       () => {
-        let hasSum = this.database.doesExist(SUM_KEY);
-        for (const { table, key, value } of rows) {
-          const bytes = borrowedKey(table, key);
-          if (!isNew(table, key)) this.subtractRow(bytes);
-          this.sum = (this.sum + rowSum(bytes, value)) >>> 0;
-          hasSum ||= table === TABLE.meta && allowsSum(value);
-          this.database.putSync(bytes, value);
+        let last = this.lastFilled;
+        for (let at = 0, start = 0; at < ends.length; start = ends[at + 1]!, at += 2) {
+          const key = filling.subarray(start, ends[at]);
+          const value = filling.subarray(ends[at], ends[at + 1]);
+          if (isBefore(last, key)) {
+            database.putSync(key, value, APPEND);
+            last = key;
+          } else {
+            this.subtractRow(key);
+            database.putSync(key, value);
+          }
+          this.sum = (this.sum + crc32(filling.subarray(start, ends[at + 1]))) >>> 0;
         }
-        if (hasSum) this.database.putSync(SUM_KEY, encodeSum(this.sum));
+        this.lastFilled = last.slice();
+        if (withSum) database.putSync(SUM_KEY, encodeSum(this.sum));
       },
       ABORTABLE | SYNCHRONOUS_COMMIT | NO_SYNC_FLUSH,
     );
   }
 
-  /** Leaves little for `syncNow`. */
-  private syncFill(): void {
+  /** Leaves little for the last sync. */
+  private syncMeanwhile(): void {
     if (this.fillSync !== undefined && this.unsyncedBytes < FILL_UNSYNCED_BYTES_MAX) return;
     this.unsyncedBytes = 0;
     if (this.fillSync !== undefined) fsyncSync(this.descriptor);
@@ -386,11 +423,21 @@ async function reasonOf(error: unknown): Promise<Error> {
 }
 
 /** LMDB reports a write that a full disk cut short as an input/output error. Name the real cause for operators. */
-export function inPlainWords(reason: Error, directory: string): Error {
+function inPlainWords(reason: Error, directory: string): Error {
   const { freeBytes } = spaceNow(directory);
   if (freeBytes > FULL_DISK_FREE_BYTES_MAX) return reason;
   const message = `no space left on the device: ${freeBytes} bytes free (${reason.message})`;
   return Object.assign(new Error(message, { cause: reason }), { code: 'ENOSPC' });
+}
+
+/** Marks errors of the system and of LMDB, which have a code, so that they are not reported as bugs. */
+export function onDisk<Result>(path: string, step: () => Result): Result {
+  try {
+    return step();
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error)) throw error;
+    throw new DiskFailure(toDiskError(path, inPlainWords(error, dirname(path))));
+  }
 }
 
 function ended(): void {}
@@ -455,6 +502,13 @@ function* copied(rows: Iterable<Row>): Generator<Row> {
 }
 
 const NO_BYTES = new Uint8Array(0);
+const APPEND = { append: true };
+
+function isBefore(one: Uint8Array, other: Uint8Array): boolean {
+  let at = 0;
+  while (at < one.length && one[at] === other[at]) at++;
+  return (one[at] ?? -1) < (other[at] ?? -1);
+}
 
 /** One array for each length of key. */
 const BORROWED_KEYS: Uint8Array[] = [];
