@@ -62,6 +62,12 @@ export async function countRow(row: CostRow, n: number): Promise<Counts> {
         for (const run of held.values()) run();
       }
     },
+    async longestTurn(turn) {
+      await takeSteps();
+      let most = 0;
+      for (let goesOn = true; goesOn; most = Math.max(most, await takeSteps())) goesOn = turn();
+      meter.note('steps', most);
+    },
     async kept(work) {
       const before = await liveBytes();
       await work();

@@ -21,6 +21,8 @@ export interface Meter {
    * @param operations the count is divided by this number
    */
   steps(work: () => unknown, operations?: number): Promise<void>;
+  /** Counts `steps` of the longest call. @param turn returns whether to call it again */
+  longestTurn(turn: () => boolean): Promise<void>;
   /** Counts `kept KiB`: the memory that the work leaves behind after a full collection. */
   kept(work: () => unknown): Promise<void>;
   /** Any other count, such as syncs or bytes written. Less must be better. */

@@ -6,10 +6,11 @@ import { latin1Encode } from '@synod/consensus';
 import { COUNT, fieldsOf, LATIN1 } from '@synod/consensus/bytes/fields.ts';
 import { authModule } from '../auth/auth-module.ts';
 import type { AuthState } from '../auth/auth-state.ts';
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, BackendReader } from '../backend/backend.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { commandTable } from '../state/command-table.ts';
 import { rowOf, TEXT } from '../state/field-codec.ts';
+import { atOnce, eachRow, type LoadSteps } from '../state/load-steps.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import type { Revision } from '../state/values.ts';
 
@@ -61,7 +62,7 @@ export const accessKeysModule: StateModule<AccessKeyCommand, AccessKeyResult, Ac
 export class AccessKeys implements ModuleState<AccessKeyCommand, AccessKeyResult> {
   private readonly backend: Backend;
   private readonly auth: AuthState;
-  private readonly keys = new Map<string, AccessKey>();
+  private keys = new Map<string, AccessKey>();
 
   constructor(backend: Backend, auth: AuthState) {
     this.backend = backend;
@@ -76,11 +77,18 @@ export class AccessKeys implements ModuleState<AccessKeyCommand, AccessKeyResult
   }
 
   load(): void {
-    this.keys.clear();
-    for (const { value } of this.backend.scan(ACCESS_KEYS_TABLE, {})) {
+    atOnce(this.prepareLoad(this.backend))();
+  }
+
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const keys = new Map<string, AccessKey>();
+    yield* eachRow(rows, ACCESS_KEYS_TABLE, ({ value }) => {
       const key = KEY_ROW.decode(value);
-      this.keys.set(key.id, key);
-    }
+      keys.set(key.id, key);
+    });
+    return () => {
+      this.keys = keys;
+    };
   }
 
   apply(entry: EntryInProgress, command: AccessKeyCommand): AccessKeyResult {

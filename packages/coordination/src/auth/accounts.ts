@@ -3,7 +3,8 @@
  * what they allow. A row's key is a number given to the user or role at its creation, because names may be too long
  * for a key.
  */
-import { type Backend, TABLE } from '../backend/backend.ts';
+import { type Backend, type BackendReader, TABLE } from '../backend/backend.ts';
+import { eachRow, type LoadSteps } from '../state/load-steps.ts';
 import {
   type AuthSettings,
   decodeRole,
@@ -37,13 +38,13 @@ interface Kept<Account> {
   readonly rowNumber: number;
 }
 
-type Rows = Pick<Backend, 'scan' | 'put' | 'remove'>;
+type Rows = Pick<Backend, 'put' | 'remove'>;
 
 export class AccountStore {
   private readonly backend: Rows;
   /** By name. Durable. */
-  private readonly users = new Map<string, Kept<User>>();
-  private readonly roles = new Map<string, Kept<Role>>();
+  private users = new Map<string, Kept<User>>();
+  private roles = new Map<string, Kept<Role>>();
   /** Durable with the next `saveSettings`, which ends every change. */
   private saved: AuthSettings = NEW_CLUSTER;
 
@@ -52,21 +53,24 @@ export class AccountStore {
   }
 
   /** @throws MalformedBytes when a row is not what this version wrote. */
-  load(): void {
-    this.users.clear();
-    this.roles.clear();
-    this.saved = NEW_CLUSTER;
-    for (const { key, value } of this.backend.scan(TABLE.auth, {})) {
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const next = new AccountStore(this.backend);
+    yield* eachRow(rows, TABLE.auth, ({ key, value }) => {
       const { kind, rowNumber } = rowKey.read(key);
-      if (kind === ROW_KIND.settings) this.saved = decodeSettings(value);
+      if (kind === ROW_KIND.settings) next.saved = decodeSettings(value);
       else if (kind === ROW_KIND.user) {
         const account = decodeUser(value);
-        this.users.set(account.name, { account, rowNumber });
+        next.users.set(account.name, { account, rowNumber });
       } else {
         const account = decodeRole(value);
-        this.roles.set(account.name, { account, rowNumber });
+        next.roles.set(account.name, { account, rowNumber });
       }
-    }
+    });
+    return () => {
+      this.users = next.users;
+      this.roles = next.roles;
+      this.saved = next.saved;
+    };
   }
 
   get settings(): Omit<AuthSettings, 'lastRowNumber'> {

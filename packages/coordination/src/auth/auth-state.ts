@@ -3,8 +3,9 @@
  * hashes no passwords and checks no tokens: the server does both before it calls. No command makes it throw (S10).
  */
 import { unreachable } from '@synod/consensus';
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, BackendReader } from '../backend/backend.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
+import { atOnce, type LoadSteps } from '../state/load-steps.ts';
 import type { AuthChange } from '../state/state-changes.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
 import { TextMap } from '../state/text-map.ts';
@@ -35,6 +36,7 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
   readonly atUserDeleted: ((name: string) => void)[] = [];
   /** Called inside `signOutAll`. */
   readonly atAllSignedOut: (() => void)[] = [];
+  private readonly backend: BackendReader;
   private readonly accounts: AccountStore;
   private readonly changed: (change: AuthChange) => void;
   /** By user: the revision that added the user or signed it out last. Not durable, so no command may depend on it. */
@@ -43,17 +45,28 @@ export class AuthState implements ModuleState<AuthCommand, AuthResult> {
   private allSignedOutAt = 0;
 
   /** `changed` is called inside commands that create or invalidate tokens, never while rows are loaded. */
-  constructor(backend: Pick<Backend, 'scan' | 'put' | 'remove'>, changed: (change: AuthChange) => void) {
+  constructor(
+    backend: Pick<Backend, 'get' | 'scan' | 'put' | 'remove'>,
+    changed: (change: AuthChange) => void,
+  ) {
+    this.backend = backend;
     this.accounts = new AccountStore(backend);
     this.changed = changed;
     this.rights = new Rights(this);
   }
 
   load(): void {
-    this.accounts.load();
-    this.rights.forget();
-    this.signedOutAt.clear();
-    this.allSignedOutAt = this.revision;
+    atOnce(this.prepareLoad(this.backend))();
+  }
+
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const loadAccounts = yield* this.accounts.prepareLoad(rows);
+    return () => {
+      loadAccounts();
+      this.rights.forget();
+      this.signedOutAt.clear();
+      this.allSignedOutAt = this.revision;
+    };
   }
 
   get isEnabled(): boolean {

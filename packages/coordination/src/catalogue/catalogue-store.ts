@@ -3,9 +3,10 @@
  * or undone together. Knows no rules about what may change.
  */
 
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, BackendReader, Row } from '../backend/backend.ts';
 import type { Losses } from '../sessions/node-checks.ts';
 import type { ChangeWaiters } from '../state/change-waiters.ts';
+import { eachRow, type LoadSteps } from '../state/load-steps.ts';
 import { TextMap, TextSet } from '../state/text-map.ts';
 import { addressBytes } from '../tree/access-lists.ts';
 import type { CatalogueCheck, CatalogueNode, CatalogueService } from './catalogue-records.ts';
@@ -75,7 +76,7 @@ export class CatalogueStore {
   private readonly backend: Backend;
   private readonly waiters: ChangeWaiters;
   /** By name as `plain` gives it; only services with instances. */
-  private readonly serviceIndexes = new TextMap<string, ServiceIndex>();
+  private serviceIndexes = new TextMap<string, ServiceIndex>();
   /** By kind and key: what the current command has changed so far. */
   private readonly touched = new TextMap<string, Touched>();
   private rows = 0;
@@ -85,20 +86,34 @@ export class CatalogueStore {
     this.waiters = waiters;
   }
 
+  /** Lets go of all records. Only a load may follow. */
+  clear(): void {
+    this.replaceBy(new CatalogueStore(this.backend, this.waiters));
+  }
+
   /** @throws MalformedBytes when a row is not what this version wrote */
-  load(): void {
-    for (const table of [this.nodes, this.services, this.checks]) table.clear();
-    this.serviceIndexes.clear();
-    this.counters = NO_COUNTERS;
-    for (const { key, value } of this.backend.scan(CATALOGUE_TABLE, {})) {
-      const { kind, row } = readRowKey(key);
-      if (kind === ROW_KIND.counters) this.counters = decodeCounters(value);
-      else if (kind === ROW_KIND.serviceIndexes) {
-        const entry = decodeServiceIndex(row, value);
-        this.serviceIndexes.set(entry.name, entry);
-      } else this.loadRecord((['nodes', 'services', 'checks'] as const)[kind - 1]!, row, value);
-    }
-    this.rows = this.counters.rows;
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const next = new CatalogueStore(this.backend, this.waiters);
+    yield* eachRow(rows, CATALOGUE_TABLE, (row) => next.loadRow(row));
+    return () => this.replaceBy(next);
+  }
+
+  private replaceBy(other: CatalogueStore): void {
+    this.nodes.replaceBy(other.nodes);
+    this.services.replaceBy(other.services);
+    this.checks.replaceBy(other.checks);
+    this.serviceIndexes = other.serviceIndexes;
+    this.counters = other.counters;
+    this.rows = other.counters.rows;
+  }
+
+  private loadRow({ key, value }: Row): void {
+    const { kind, row } = readRowKey(key);
+    if (kind === ROW_KIND.counters) this.counters = decodeCounters(value);
+    else if (kind === ROW_KIND.serviceIndexes) {
+      const entry = decodeServiceIndex(row, value);
+      this.serviceIndexes.set(entry.name, entry);
+    } else this.loadRecord((['nodes', 'services', 'checks'] as const)[kind - 1]!, row, value);
   }
 
   private loadRecord(kind: RecordKind, row: number, value: Uint8Array): void {

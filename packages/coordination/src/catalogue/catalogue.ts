@@ -5,11 +5,9 @@
 
 import { crc32c, latin1Encode, unreachable } from '@synod/consensus';
 import type { GuardedName } from '../auth/guarded-names.ts';
-import type { Rights, RightsSource } from '../auth/rights.ts';
-import type { Backend } from '../backend/backend.ts';
-import type { MemberDirectory } from '../members/member-directory.ts';
+import type { Rights } from '../auth/rights.ts';
+import type { Backend, BackendReader } from '../backend/backend.ts';
 import { replacementIn } from '../members/replacement-id.ts';
-import type { ObserverRoster } from '../observers/observers-module.ts';
 import {
   type CheckStatus,
   type Losses,
@@ -17,11 +15,10 @@ import {
   NODE_ALIVE,
   type NodeChecks,
 } from '../sessions/node-checks.ts';
-import type { Sessions } from '../sessions/sessions.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { ChangeWaiters } from '../state/change-waiters.ts';
+import { atOnce, type LoadSteps } from '../state/load-steps.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
-import type { ClusterVersion } from '../versions/versions-module.ts';
 import { AGENTS_SINCE, CLIENT_NODE_PREFIX, nodeOfAgent } from './agent-nodes.ts';
 import type {
   CatalogueCommand,
@@ -38,6 +35,7 @@ import type {
   RecordName,
   StepFailure,
 } from './catalogue-commands.ts';
+import type { CatalogueNeeds } from './catalogue-needs.ts';
 import type { CatalogueCheck, CatalogueNode, CatalogueService } from './catalogue-records.ts';
 import { namesRead, namesWritten, nodeOfStep, ownerOfStored } from './catalogue-rights.ts';
 import { addressGroup, CatalogueStore } from './catalogue-store.ts';
@@ -47,15 +45,6 @@ import { onNode, plain, type Stored } from './record-table.ts';
 
 /** Events that members keep. The oldest goes first. */
 const EVENTS_MAX = 256;
-
-/** The other modules' states that the catalogue works with. */
-export interface CatalogueNeeds {
-  readonly auth: Pick<RightsSource, 'user'> & { readonly rights: Rights };
-  readonly cluster: Pick<ClusterVersion, 'current'>;
-  readonly members: Pick<MemberDirectory, 'member' | 'list'>;
-  readonly observers: Pick<ObserverRoster, 'named' | 'list'>;
-  readonly sessions: Pick<Sessions, 'endOfNode' | 'endOfCheck' | 'useChecks' | 'hasAnyOn'>;
-}
 
 export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>, NodeChecks {
   /** Readers that wait for a change of `nodes`, `services`, `checks` or `events`, or of one service (`serviceTopic`). */
@@ -68,6 +57,7 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   checkListener:
     | { registered(key: string): void; changed(key: string, now: Stored<CatalogueCheck> | undefined): void }
     | undefined;
+  private readonly backend: Backend;
   private readonly store: CatalogueStore;
   readonly rights: Rights;
   /** With the observers, which are nodes like members. */
@@ -82,6 +72,7 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   private readonly memberNodes: NodeChecks;
 
   constructor(backend: Backend, { auth, cluster, members, observers, sessions }: CatalogueNeeds) {
+    this.backend = backend;
     this.store = new CatalogueStore(backend, this.waiters);
     this.store.checkChanged = (key) => this.checkListener?.changed(key, this.store.checks.get(key));
     this.rights = auth.rights;
@@ -100,9 +91,17 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
   }
 
   load(): void {
-    this.store.load();
-    this.runsVersion++;
-    this.waiters.allChanged();
+    this.store.clear();
+    atOnce(this.prepareLoad(this.backend))();
+  }
+
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const loadStore = yield* this.store.prepareLoad(rows);
+    return () => {
+      loadStore();
+      this.runsVersion++;
+      this.waiters.allChanged();
+    };
   }
 
   /** The index of reads of all nodes, services or checks. */

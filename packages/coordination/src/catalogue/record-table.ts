@@ -91,10 +91,10 @@ export class RecordTable<Facts> {
     return [...this.records.keys()].sort().map((key) => this.records.get(key)!);
   }
 
-  /** Open views keep the former records. */
-  clear(): void {
-    this.records = new TextMap();
-    this.groups = new TextMap();
+  /** Takes the records of another table, which must not be used again. Open views keep the former records. */
+  replaceBy(other: RecordTable<Facts>): void {
+    this.records = other.records;
+    this.groups = other.groups;
     this.keepers = new Set();
   }
 

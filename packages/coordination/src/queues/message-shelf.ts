@@ -5,8 +5,9 @@
  */
 
 import { listOf } from '@synod/consensus/bytes/fields.ts';
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, BackendReader } from '../backend/backend.ts';
 import { rowOf } from '../state/field-codec.ts';
+import { eachRow, type LoadSteps } from '../state/load-steps.ts';
 import { present } from '../state/present.ts';
 import { MESSAGE_STATE, type MessageState } from './message-state.ts';
 import { CONTENTS_TABLE, PAGES_TABLE, rowKey, rowsOf } from './queue-rows.ts';
@@ -69,6 +70,11 @@ export class MessageShelf {
       rowsOf(this.id, Math.floor(number / PAGE_MESSAGES)),
     ))
       yield* PAGE_ROW.decode(value).filter((message) => message.number >= number);
+  }
+
+  /** Visits all messages that the shelf has in these rows, in order. */
+  eachIn(rows: BackendReader, visit: (message: MessageState) => void): LoadSteps {
+    return eachRow(rows, PAGES_TABLE, ({ value }) => PAGE_ROW.decode(value).forEach(visit), rowsOf(this.id));
   }
 
   /** Up to `count` messages from a number on. */

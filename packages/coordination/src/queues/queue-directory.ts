@@ -3,10 +3,11 @@
 import { COUNT, fieldsOf, LATIN1, listOf, optional } from '@synod/consensus/bytes/fields.ts';
 import { authModule } from '../auth/auth-module.ts';
 import type { Rights } from '../auth/rights.ts';
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, BackendReader } from '../backend/backend.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { commandTable } from '../state/command-table.ts';
 import { rowOf, TEXT } from '../state/field-codec.ts';
+import { atOnce, eachRow, type LoadSteps } from '../state/load-steps.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import type { Revision } from '../state/values.ts';
 import { DELETED_NAME_MS, QUEUES_MAX } from './limits.ts';
@@ -91,13 +92,27 @@ export class QueueDirectory implements ModuleState<DefineQueue, QueueDefined> {
   }
 
   load(): void {
+    atOnce(this.prepareLoad(this.backend))();
+  }
+
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const listings: QueueListing[] = [];
+    yield* eachRow(
+      rows,
+      DIRECTORY_TABLE,
+      ({ value }) => listings.push(LISTING_ROW.decode(value)),
+      rowsOf(LISTINGS),
+    );
+    return () => this.replace(listings);
+  }
+
+  private replace(listings: readonly QueueListing[]): void {
     const facts = this.backend.get(DIRECTORY_TABLE, FACTS_KEY);
     this.facts = facts === undefined ? NO_FACTS : FACTS_ROW.decode(facts);
     const before = new Map(this.byId);
     this.byName.clear();
     this.byId.clear();
-    for (const { value } of this.backend.scan(DIRECTORY_TABLE, rowsOf(LISTINGS)))
-      this.index(LISTING_ROW.decode(value));
+    for (const listing of listings) this.index(listing);
     const ids = new Set([...before.keys(), ...this.byId.keys()]);
     this.tell(Array.from(ids, (id) => ({ id, before: before.get(id), after: this.byId.get(id) })));
   }

@@ -1,9 +1,10 @@
 /** The messages of one queue in one group, and how they change: delayed, ready, in flight, and gone. */
 import { assert } from '@synod/consensus';
 import { COUNT, fieldsOf } from '@synod/consensus/bytes/fields.ts';
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, BackendReader } from '../backend/backend.ts';
 import { SortedPairs } from '../order/sorted-pairs.ts';
 import { rowOf } from '../state/field-codec.ts';
+import type { LoadSteps } from '../state/load-steps.ts';
 import { AGEING_BACKOFF_MS_MAX, IN_FLIGHT_MAX, QUEUE_TIME_MS_MAX, URGENT_RECEIVES_MAX } from './limits.ts';
 import { MessageOrder } from './message-order.ts';
 import { MessageShelf } from './message-shelf.ts';
@@ -81,16 +82,19 @@ export class QueuePart {
   /** By the time at which their age was 0. */
   private readonly births = new SortedPairs();
 
-  /** Loads the messages of the shelf. */
-  constructor({ backend, stories, isRevised }: PartSurroundings, facts: PartFacts) {
+  /** It has no messages before `load`. @param rows has the row of its gate */
+  constructor({ backend, stories, isRevised }: PartSurroundings, facts: PartFacts, rows: BackendReader) {
     this.stories = stories;
-    this.gate = new ReceiveGate(backend, facts.queue);
+    this.gate = new ReceiveGate(backend, facts.queue, rows);
     this.isRevised = isRevised;
     this.backend = backend;
     this.facts = facts;
     this.shelf = new MessageShelf(backend, facts.shelf);
     this.order = new MessageOrder(this.shelf, facts.settings.isOrdered);
-    for (const message of this.shelf.from(0)) this.index(message);
+  }
+
+  load(rows: BackendReader): LoadSteps {
+    return this.shelf.eachIn(rows, (message) => this.index(message));
   }
 
   /** How many receives of one message each would succeed. */

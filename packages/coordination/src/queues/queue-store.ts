@@ -1,9 +1,10 @@
 /** All parts of queues in one group, with what they share: the clock, remembered ids, the outbox, and old shelves. */
 
 import { COUNT, fieldsOf } from '@synod/consensus/bytes/fields.ts';
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, BackendReader } from '../backend/backend.ts';
 import { DeadlineHeap, type HeapItem, heapItem } from '../leases/deadline-heap.ts';
 import { rowOf } from '../state/field-codec.ts';
+import { eachRow, type LoadSteps } from '../state/load-steps.ts';
 import { present } from '../state/present.ts';
 import { AMOUNT_MAX } from './command-ranges.ts';
 import {
@@ -101,26 +102,53 @@ export class QueueStore {
     return this.oldShelves.length > 0;
   }
 
-  load(): void {
+  /** Lets go of all that grows with the messages. Only a load may follow. */
+  clear(): void {
+    this.changed.clear();
+    this.parts.clear();
+    this.deadlines.reset([]);
+    for (const window of this.windows) window.clear();
+  }
+
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const facts: PartFacts[] = [];
+    yield* eachRow(
+      rows,
+      FACTS_TABLE,
+      ({ value }) => facts.push(PART_ROW.decode(value)),
+      rowsOf(SECTION.parts),
+    );
+    const parts: QueuePart[] = [];
+    for (const one of facts) {
+      const part = new QueuePart(this, one, rows);
+      parts.push(part);
+      yield* part.load(rows);
+      yield;
+    }
+    const oldShelves: number[] = [];
+    yield* eachRow(rows, FACTS_TABLE, ({ key }) => oldShelves.push(secondOf(key)), rowsOf(SECTION.garbage));
+    const windowLoads: (() => void)[] = [];
+    for (const window of this.windows) windowLoads.push(yield* window.prepareLoad(rows));
+    return () => {
+      this.clear();
+      for (const part of parts) this.parts.set(part.facts.queue, part);
+      this.deadlines.reset(parts);
+      this.oldShelves = oldShelves;
+      for (const load of windowLoads) load();
+      this.loadFacts();
+    };
+  }
+
+  /** Reads a few rows, however many messages there are. */
+  private loadFacts(): void {
     const { backend } = this;
     const clock = backend.get(FACTS_TABLE, rowKey(SECTION.clock, 0));
     this.clock = clock === undefined ? { ...FIRST_CLOCK } : CLOCK_ROW.decode(clock);
     this.storedStamp = this.clock.stamp;
-    this.changed.clear();
-    this.parts.clear();
-    const parts = Array.from(backend.scan(FACTS_TABLE, rowsOf(SECTION.parts)), ({ value }) =>
-      PART_ROW.decode(value),
-    );
-    for (const facts of parts) this.parts.set(facts.queue, new QueuePart(this, facts));
-    this.deadlines.reset(this.parts.values());
     const [dropped] = backend.scan(FACTS_TABLE, { ...rowsOf(SECTION.dropped), reverse: true, limit: 1 });
     this.highestQueue = Math.max(dropped === undefined ? 0 : secondOf(dropped.key), ...this.parts.keys());
-    this.oldShelves = Array.from(backend.scan(FACTS_TABLE, rowsOf(SECTION.garbage)), ({ key }) =>
-      secondOf(key),
-    );
     this.outbox.load();
     this.stories.timers.load();
-    for (const window of this.windows) window.load();
   }
 
   /** Writes nothing before the first command, so a cluster without queues has the rows of older releases. */
@@ -230,7 +258,10 @@ export class QueueStore {
   }
 
   private openPart(facts: Omit<PartFacts, 'shelf'>): void {
-    this.parts.set(facts.queue, new QueuePart(this, { ...facts, shelf: ++this.clock.lastShelf }));
+    this.parts.set(
+      facts.queue,
+      new QueuePart(this, { ...facts, shelf: ++this.clock.lastShelf }, this.backend),
+    );
     this.highestQueue = Math.max(this.highestQueue, facts.queue);
     this.edit(facts.queue);
   }

@@ -1,9 +1,10 @@
 /** The queues of one group as replicated state: applies their commands, and tells listeners what changed. */
 
 import type { Rights } from '../auth/rights.ts';
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, BackendReader } from '../backend/backend.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
+import { atOnce, type LoadSteps } from '../state/load-steps.ts';
 import { present } from '../state/present.ts';
 import type { StateHash } from '../state/state-hash.ts';
 import type { EntryInProgress, ModuleState, StateTable } from '../state/state-module.ts';
@@ -59,9 +60,17 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
   }
 
   load(): void {
-    this.store.load();
-    for (const queue of this.store.parts.keys()) this.store.touched.add(queue);
-    this.finish();
+    this.store.clear();
+    atOnce(this.prepareLoad(this.backend))();
+  }
+
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const loadStore = yield* this.store.prepareLoad(rows);
+    return () => {
+      loadStore();
+      for (const queue of this.store.parts.keys()) this.store.touched.add(queue);
+      this.finish();
+    };
   }
 
   prepareCommit(): number {

@@ -1,7 +1,7 @@
 /** How many messages a part may hand out now: none during a pause, and under a rate limit what is left of it (U8). */
 
 import { COUNT, fieldsOf, listOf } from '@synod/consensus/bytes/fields.ts';
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, BackendReader } from '../backend/backend.ts';
 import { rowOf } from '../state/field-codec.ts';
 import type { GateRules } from './queue-commands.ts';
 import type { StampTime } from './queue-part.ts';
@@ -34,10 +34,11 @@ export class ReceiveGate {
   private readonly backend: Backend;
   private readonly key: Uint8Array;
 
-  constructor(backend: Backend, queue: number) {
+  /** @param rows has the gate's row */
+  constructor(backend: Backend, queue: number, rows: BackendReader) {
     this.backend = backend;
     this.key = rowKey(SECTION.gates, queue);
-    const row = backend.get(FACTS_TABLE, this.key);
+    const row = rows.get(FACTS_TABLE, this.key);
     const stored = row && GATE_ROW.decode(row);
     this.rules = stored?.rules;
     this.uses = stored?.uses ?? [];

@@ -4,9 +4,10 @@
  */
 
 import { COUNT, fieldsOf, LATIN1, listOf } from '@synod/consensus/bytes/fields.ts';
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, BackendReader, Row } from '../backend/backend.ts';
 import { SortedPairs } from '../order/sorted-pairs.ts';
 import { rowOf } from '../state/field-codec.ts';
+import { eachRow, type LoadSteps } from '../state/load-steps.ts';
 import { present } from '../state/present.ts';
 import { REMEMBERED_IDS_MAX } from './limits.ts';
 import type { StampTime } from './queue-part.ts';
@@ -44,7 +45,7 @@ export class RecentIds {
   private byHash = new SortedPairs();
   private byEnd = new SortedPairs();
   /** By id, in the order in which they came. */
-  private readonly awaiting = new Map<string, RecentId>();
+  private awaiting = new Map<string, RecentId>();
 
   constructor(
     backend: Backend,
@@ -103,19 +104,30 @@ export class RecentIds {
     }
   }
 
-  load(): void {
+  clear(): void {
     this.byHash = new SortedPairs();
     this.byEnd = new SortedPairs();
     this.awaiting.clear();
-    for (const { key, value } of this.backend.scan(FACTS_TABLE, rowsOf(this.section))) {
-      const bundle = BUNDLE_ROW.decode(value);
-      if (secondOf(key) !== AWAITING_ROW) this.index(secondOf(key), bundle);
-      else for (const recent of bundle.ids) this.awaiting.set(recent.id, recent);
-    }
+  }
+
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const next = new RecentIds(this.backend, { section: this.section, windowMs: this.windowMs });
+    yield* eachRow(rows, FACTS_TABLE, (row) => next.loadRow(row), rowsOf(this.section));
+    return () => {
+      this.byHash = next.byHash;
+      this.byEnd = next.byEnd;
+      this.awaiting = next.awaiting;
+    };
   }
 
   store(): void {
     this.write(AWAITING_ROW, { endsMs: 0, ids: [...this.awaiting.values()] });
+  }
+
+  private loadRow({ key, value }: Row): void {
+    const bundle = BUNDLE_ROW.decode(value);
+    if (secondOf(key) !== AWAITING_ROW) this.index(secondOf(key), bundle);
+    else for (const recent of bundle.ids) this.remember(recent);
   }
 
   private index(row: number, { endsMs, ids }: Bundle): void {

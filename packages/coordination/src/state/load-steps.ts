@@ -1,17 +1,28 @@
 /** Reading a whole state takes seconds. A running member does it in steps, because its thread serves other groups too. */
-import type { BackendReader, Row, Table } from '../backend/backend.ts';
+import type { BackendReader, Row, ScanOptions, Table } from '../backend/backend.ts';
 
 /** Yields after about a millisecond of work. */
 export type LoadSteps<Result = void> = Generator<void, Result>;
 
 export const ROWS_A_STEP = 1_024;
+/** A row may be a megabyte, or hold dozens of records. So steps are measured in bytes, and each row counts some more. */
+const BYTES_A_STEP = 128 * 1_024;
+const BYTES_A_ROW = 128;
 
 /** Visits the rows of a table in order. Their bytes are valid only until the next read. */
-export function* eachRow(rows: BackendReader, table: Table, visit: (row: Row) => void): LoadSteps {
-  let count = 0;
-  for (const row of rows.scan(table, { borrowed: true })) {
+export function* eachRow(
+  rows: BackendReader,
+  table: Table,
+  visit: (row: Row) => void,
+  span: ScanOptions = {},
+): LoadSteps {
+  let bytes = 0;
+  for (const row of rows.scan(table, { ...span, borrowed: true })) {
+    bytes += BYTES_A_ROW + row.value.length;
     visit(row);
-    if (++count % ROWS_A_STEP === 0) yield;
+    if (bytes < BYTES_A_STEP) continue;
+    bytes = 0;
+    yield;
   }
 }
 

@@ -3,10 +3,11 @@ import { latin1Encode } from '@synod/consensus';
 import { fieldsOf, LATIN1, optional } from '@synod/consensus/bytes/fields.ts';
 import { authModule } from '../auth/auth-module.ts';
 import type { Rights } from '../auth/rights.ts';
-import type { Backend } from '../backend/backend.ts';
+import type { Backend, BackendReader } from '../backend/backend.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { commandTable } from '../state/command-table.ts';
 import { rowOf, TEXT } from '../state/field-codec.ts';
+import { atOnce, eachRow, type LoadSteps } from '../state/load-steps.ts';
 import type { EntryInProgress, ModuleState, StateModule } from '../state/state-module.ts';
 import type { Revision } from '../state/values.ts';
 
@@ -69,11 +70,18 @@ export class TopicDirectory implements ModuleState<DefineTopic, TopicDefined> {
   }
 
   load(): void {
+    atOnce(this.prepareLoad(this.backend))();
+  }
+
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const listings: TopicListing[] = [];
+    yield* eachRow(rows, TOPICS_TABLE, ({ value }) => listings.push(TOPIC_ROW.decode(value)));
+    return () => this.replace(listings);
+  }
+
+  private replace(listings: readonly TopicListing[]): void {
     this.byName.clear();
-    for (const { value } of this.backend.scan(TOPICS_TABLE, {})) {
-      const listing = TOPIC_ROW.decode(value);
-      this.byName.set(listing.name, listing);
-    }
+    for (const listing of listings) this.byName.set(listing.name, listing);
     this.wasUsed = this.byName.delete(USED);
     for (const listener of this.listeners) listener();
   }

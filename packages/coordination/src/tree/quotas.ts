@@ -4,6 +4,7 @@
  */
 
 import { latin1Decode, latin1Encode } from '@synod/consensus';
+import { atOnce, type LoadSteps } from '../state/load-steps.ts';
 import { TextSet } from '../state/text-map.ts';
 import type { TreeEdits } from './tree-edits.ts';
 import { parentEnd } from './znode-paths.ts';
@@ -13,6 +14,7 @@ import { NARROW, type Slot, type ZnodeTable } from './znode-table.ts';
 export const QUOTAS = '/zookeeper/quota';
 const LIMITS = '/zookeeper_limits';
 const USE = '/zookeeper_stats';
+const ZNODES_A_STEP = 4_096;
 
 interface Use {
   readonly count: number;
@@ -29,7 +31,7 @@ export class Quotas {
   private readonly table: ZnodeTable;
   private readonly edits: TreeEdits;
   /** Paths that have limits. */
-  private readonly limited = new TextSet<string>();
+  private limited = new TextSet<string>();
   /** The use of subtrees before the current command, which is what hard limits of a multi compare with. */
   private readonly before = new Map<string, Use>();
 
@@ -43,15 +45,24 @@ export class Quotas {
     if (this.before.size > 0) this.before.clear();
   }
 
-  /** Finds the limits again, after rows were loaded or changes undone. */
+  /** Finds the limits again, after changes were undone. */
   reload(): void {
-    this.limited.clear();
-    const top = this.table.find(QUOTAS);
-    if (top === undefined) return;
-    for (const slot of this.table.descendants(top)) {
-      const path = this.table.path(slot);
-      if (path.endsWith(LIMITS)) this.limited.add(path.slice(QUOTAS.length, -LIMITS.length));
+    atOnce(this.prepareLoad(this.table))();
+  }
+
+  /** Finds the limits in a table. @returns what puts them in force */
+  *prepareLoad(table: ZnodeTable): LoadSteps<() => void> {
+    const limited = new TextSet<string>();
+    const top = table.find(QUOTAS);
+    let count = 0;
+    for (const slot of top === undefined ? [] : table.descendants(top)) {
+      const path = table.path(slot);
+      if (path.endsWith(LIMITS)) limited.add(path.slice(QUOTAS.length, -LIMITS.length));
+      if (++count % ZNODES_A_STEP === 0) yield;
     }
+    return () => {
+      this.limited = limited;
+    };
   }
 
   /** Whether a hard limit forbids so many more znodes and bytes. */

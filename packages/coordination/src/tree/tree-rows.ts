@@ -9,22 +9,21 @@
  * | 2 | znode's number | what its children count |
  * | 3 | session's id | the session |
  */
-import { ByteReader, ByteWriter, MalformedBytes, readHexId, writeHexId } from '@synod/consensus';
+import { ByteReader, ByteWriter, readHexId, writeHexId } from '@synod/consensus';
 import type { Backend, Table } from '../backend/backend.ts';
-import { readAcl, writeAcl } from './access-lists.ts';
+import { writeAcl } from './access-lists.ts';
 import type { ZkSessionFacts } from './tree-reading.ts';
-import { OPEN_ACL, zkSessionId } from './znode.ts';
-import { parentEnd, ROOT } from './znode-paths.ts';
-import { LIFETIME, NARROW, NOWHERE, type Slot, WIDE, type ZnodeTable } from './znode-table.ts';
+import { zkSessionId } from './znode.ts';
+import { LIFETIME, NARROW, type Slot, WIDE, type ZnodeTable } from './znode-table.ts';
 
 export const TREE_TABLE: Table = 16;
 
-const KIND = { counters: 0, znode: 1, children: 2, session: 3 } as const;
-const ROW_VERSION = 1;
+export const KIND = { counters: 0, znode: 1, children: 2, session: 3 } as const;
+export const ROW_VERSION = 1;
 /** Flags of a znode's row, above the two bits of its lifetime. */
-const HAS_DATA = 4;
+export const HAS_DATA = 4;
 /** From cluster version 4. */
-const HAS_IMPORT_MARK = 8;
+export const HAS_IMPORT_MARK = 8;
 
 export interface TreeCounters {
   /** The number of the last change. Monotonic. */
@@ -120,26 +119,9 @@ export class TreeRows {
     this.changedParents.clear();
   }
 
-  /**
-   * Adds all znodes to a table that has only `builtIn` ones, whose rows replace them. `session` gets every session.
-   * @throws MalformedBytes if a later release wrote a row
-   */
-  load(builtIn: readonly Slot[], session: (facts: ZkSessionFacts) => void): TreeCounters {
+  /** Drops what was kept back, because the tree was replaced. */
+  forgetChanges(): void {
     this.changedParents.clear();
-    let counters: TreeCounters = { ...FRESH_COUNTERS };
-    // In the order of their numbers. A parent was created before its children.
-    const slots = [...builtIn];
-    for (const { key, value } of this.backend.scan(TREE_TABLE, { borrowed: true })) {
-      const reader = new ByteReader(value);
-      const version = reader.u8();
-      if (version !== ROW_VERSION) throw new MalformedBytes(`a row of the tree of version ${version}`);
-      if (key[0] === KIND.counters) counters = readCounters(reader);
-      else if (key[0] === KIND.znode) this.loadZnode(numberOf(key), reader, slots);
-      else if (key[0] === KIND.children) this.loadChildren(numberOf(key), reader, slots);
-      else if (key[0] === KIND.session) session(readSession(key, reader));
-      else throw new MalformedBytes(`a row of the tree of kind ${key[0]}`);
-    }
-    return counters;
   }
 
   /** The paths of the znodes that have rows, from a number on. */
@@ -148,56 +130,6 @@ export class TreeRows {
     // The version and the flags come first.
     for (const { value } of this.backend.scan(TREE_TABLE, span))
       yield new ByteReader(value.subarray(2)).latin1();
-  }
-
-  private loadZnode(number: number, reader: ByteReader, slots: Slot[]): void {
-    const { table } = this;
-    const flags = reader.u8();
-    const path = reader.latin1();
-    // Only a built-in one is there already.
-    const builtIn = table.find(path);
-    const slot = builtIn ?? table.take(path, OPEN_ACL);
-    table.setWide(slot, WIDE.number, number);
-    table.setWide(slot, WIDE.czxid, reader.varint());
-    table.setWide(slot, WIDE.pzxid, table.wide(slot, WIDE.czxid));
-    table.setWide(slot, WIDE.mzxid, reader.varint());
-    table.setWide(slot, WIDE.ctimeMs, reader.varint());
-    table.setWide(slot, WIDE.mtimeMs, reader.varint());
-    table.setNarrow(slot, NARROW.version, reader.varint());
-    table.setNarrow(slot, NARROW.aversion, reader.varint());
-    const lifetime = flags & 3;
-    if (lifetime === LIFETIME.ephemeral) table.setLifetime(slot, lifetime, zkSessionId(readHexId(reader)));
-    else table.setLifetime(slot, lifetime, lifetime === LIFETIME.ttl ? reader.varint() : undefined);
-    if ((flags & HAS_IMPORT_MARK) !== 0) table.setNarrow(slot, NARROW.importMark, reader.varint());
-    table.setAcl(slot, readAcl(reader));
-    table.setData(slot, (flags & HAS_DATA) === 0 ? null : reader.raw(reader.remaining));
-    if (builtIn !== undefined) return;
-    const parent = table.find(path.slice(0, parentEnd(path)) || ROOT);
-    if (parent === undefined) throw new MalformedBytes(`the znode ${path} has no parent`);
-    table.link(slot, parent);
-    slots.push(slot);
-  }
-
-  private loadChildren(number: number, reader: ByteReader, slots: readonly Slot[]): void {
-    const slot = this.withNumber(number, slots);
-    if (slot === NOWHERE) throw new MalformedBytes(`children of the missing znode ${number}`);
-    this.table.setNarrow(slot, NARROW.creations, reader.varint());
-    this.table.setWide(slot, WIDE.pzxid, reader.varint());
-  }
-
-  /** `slots` are in the order of their znodes' numbers. */
-  private withNumber(number: number, slots: readonly Slot[]): Slot {
-    let low = 0;
-    let high = slots.length - 1;
-    while (low <= high) {
-      const middle = (low + high) >>> 1;
-      const slot = slots[middle]!;
-      const found = this.table.wide(slot, WIDE.number);
-      if (found === number) return slot;
-      if (found < number) low = middle + 1;
-      else high = middle - 1;
-    }
-    return NOWHERE;
   }
 
   private key(kind: number, slot: Slot): Uint8Array {
@@ -232,7 +164,7 @@ export function treeRowOfNewCluster(key: Uint8Array, value: Uint8Array): Uint8Ar
   return encodeCounters({ ...counters, zxid, clockEpoch: 0 });
 }
 
-function numberOf(key: Uint8Array): number {
+export function numberOf(key: Uint8Array): number {
   let number = 0;
   for (let at = 1; at < key.length; at++) number = number * 256 + key[at]!;
   return number;
@@ -245,7 +177,7 @@ function sessionKey({ id }: Pick<ZkSessionFacts, 'id'>): Uint8Array {
   return writer.finish();
 }
 
-function readSession(key: Uint8Array, reader: ByteReader): ZkSessionFacts {
+export function readSession(key: Uint8Array, reader: ByteReader): ZkSessionFacts {
   const id = zkSessionId(readHexId(new ByteReader(key.subarray(1))));
   return {
     id,
@@ -266,7 +198,7 @@ function encodeCounters(counters: TreeCounters): Uint8Array {
   return writer.finish();
 }
 
-function readCounters(reader: ByteReader): TreeCounters {
+export function readCounters(reader: ByteReader): TreeCounters {
   return {
     zxid: reader.varint(),
     lastNumber: reader.varint(),

@@ -4,29 +4,24 @@
  */
 
 import { unreachable } from '@synod/consensus';
+import type { BackendReader } from '../backend/backend.ts';
 import { ZNODE_EVENTS_A_KEY } from '../limits.ts';
 import type { ApplyMeter } from '../state/apply-meter.ts';
+import { atOnce, type LoadSteps } from '../state/load-steps.ts';
 import type { StateHash } from '../state/state-hash.ts';
 import type { EntryInProgress, ModuleState } from '../state/state-module.ts';
 import { permits } from './access-lists.ts';
-import { QUOTAS, Quotas } from './quotas.ts';
+import { Quotas } from './quotas.ts';
 import type { TreeChange, TreeCommand, TreeResult, WriteOrigin, ZnodeOutcome } from './tree-commands.ts';
 import { TreeEdits } from './tree-edits.ts';
 import { TREE_ERROR, type TreeErrorCode } from './tree-errors.ts';
 import { HISTORY_TABLE, type HistoryBackend, imageOf, TreeHistory, type ZnodeImage } from './tree-history.ts';
 import { TreeImports, type TreeReversal } from './tree-imports.ts';
+import { readTree } from './tree-loading.ts';
 import type { TreeListener, TreeReading, ZkSessionFacts } from './tree-reading.ts';
 import { FRESH_COUNTERS, TREE_TABLE, type TreeCounters, TreeRows } from './tree-rows.ts';
-import { CONFIG, type OperationContext, refused, SYSTEM, TreeVerdicts } from './tree-verdicts.ts';
-import {
-  type Acl,
-  NO_SESSION,
-  OPEN_ACL,
-  PERMISSION,
-  type ZkIdentity,
-  type ZkSessionId,
-  type ZnodeView,
-} from './znode.ts';
+import { type OperationContext, refused, TreeVerdicts } from './tree-verdicts.ts';
+import { NO_SESSION, type ZkIdentity, type ZkSessionId, type ZnodeView } from './znode.ts';
 import { ROOT } from './znode-paths.ts';
 import { LIFETIME, NARROW, NOWHERE, type Slot, WIDE, ZnodeTable } from './znode-table.ts';
 
@@ -40,9 +35,7 @@ type Done = TreeResult extends infer Result
     : never
   : never;
 
-const READ_ONLY: Acl = [{ permissions: PERMISSION.read, scheme: 'world', id: 'anyone' }];
 const SUPERUSER = [{ scheme: 'super', id: '' }];
-const NO_DATA = new Uint8Array(0);
 const REFUSED: Done = { kind: 'attachmentRefused' };
 
 export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
@@ -56,7 +49,7 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
   private readonly quotas: Quotas;
   private readonly verdicts: TreeVerdicts;
   private readonly imports: TreeImports;
-  private readonly zkSessions = new Map<ZkSessionId, ZkSessionFacts>();
+  private zkSessions = new Map<ZkSessionId, ZkSessionFacts>();
   private readonly listeners = new Set<TreeListener>();
   /** Events that the listeners have sent, and that the meter has not counted yet. */
   private eventCount = 0;
@@ -81,14 +74,24 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
   }
 
   load(): void {
-    this.table.clear();
-    this.zkSessions.clear();
-    const counters = this.rows.load(this.addBuiltIn(), (session) => this.zkSessions.set(session.id, session));
-    Object.assign(this.counters, counters);
-    this.quotas.reload();
-    this.history.load();
-    this.isDirty = false;
-    this.tell({ kind: 'replaced' });
+    // The old znodes go first, so that the memory never has two trees.
+    this.table.replaceBy(new ZnodeTable());
+    atOnce(this.prepareLoad(this.backend))();
+  }
+
+  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const { table, counters, sessions } = yield* readTree(rows);
+    const loadQuotas = yield* this.quotas.prepareLoad(table);
+    return () => {
+      this.table.replaceBy(table);
+      this.zkSessions = sessions;
+      Object.assign(this.counters, counters);
+      loadQuotas();
+      this.rows.forgetChanges();
+      this.history.load();
+      this.isDirty = false;
+      this.tell({ kind: 'replaced' });
+    };
   }
 
   beforeCommit(): void {
@@ -457,18 +460,5 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
 
   private *pathsOf(slots: Iterable<Slot>): Generator<string> {
     for (const slot of slots) yield this.table.path(slot);
-  }
-
-  /** The znodes of a fresh tree. They have no rows until they change. @returns them in the order of their numbers */
-  private addBuiltIn(): Slot[] {
-    const { table } = this;
-    return [ROOT, SYSTEM, CONFIG, QUOTAS].map((path, number) => {
-      const slot = table.take(path, path === CONFIG ? READ_ONLY : OPEN_ACL);
-      table.setWide(slot, WIDE.number, number);
-      table.setData(slot, NO_DATA);
-      if (path === CONFIG) table.setNarrow(slot, NARROW.aversion, -1);
-      table.link(slot, path === ROOT ? NOWHERE : table.find(path === SYSTEM ? ROOT : SYSTEM)!);
-      return slot;
-    });
   }
 }

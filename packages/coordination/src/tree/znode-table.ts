@@ -58,30 +58,26 @@ interface Block {
 
 export class ZnodeTable {
   private blocks: Block[] = [];
-  private readonly slots = new PathIndex();
+  private slots = new PathIndex();
   private free: Slot[] = [];
   /** Slots that were ever used. */
   private used = 0;
   private cells = new DataCells();
   /** The sessions of ephemeral znodes. */
-  readonly owners = new Map<Slot, ZkSessionId>();
+  owners = new Map<Slot, ZkSessionId>();
   /** The ephemeral znodes of each session that has any. */
-  readonly ephemerals = new Map<ZkSessionId, Set<Slot>>();
-  readonly containers = new Set<Slot>();
+  ephemerals = new Map<ZkSessionId, Set<Slot>>();
+  containers = new Set<Slot>();
   /** By znode, its TTL in milliseconds. */
-  readonly ttls = new Map<Slot, number>();
+  ttls = new Map<Slot, number>();
   /** Bytes of all paths and data. */
   bytes = 0;
   /** Lists used lately, by their content, so that znodes with equal lists share one. */
   private readonly sharedAcls = new TextMap<string, Acl>();
 
-  clear(): void {
-    this.blocks = [];
-    this.free = [];
-    this.cells = new DataCells();
-    this.used = 0;
-    this.bytes = 0;
-    for (const map of [this.slots, this.owners, this.ephemerals, this.containers, this.ttls]) map.clear();
+  /** Takes the znodes of another table, which must not be used again. */
+  replaceBy(other: ZnodeTable): void {
+    Object.assign(this, other);
   }
 
   get count(): number {
@@ -384,11 +380,6 @@ export class PathIndex {
   remove(path: string): void {
     this.parts[partOf(path)]!.delete(path);
     this.size--;
-  }
-
-  clear(): void {
-    this.parts.length = 0;
-    this.size = 0;
   }
 }
 

@@ -17,7 +17,7 @@ test('each view keeps the records and groups of its moment', () => {
       const table = new RecordTable<number>((group) => [`${group}`]);
       const views: [RecordView<number>, unknown][] = [];
       for (const [row, one] of changes.entries())
-        if (one === 'clear') table.clear();
+        if (one === 'clear') table.replaceBy(new RecordTable((group) => [`${group}`]));
         else if (one === 'view')
           views.push([table.view(), GROUPS.map((group) => (group ? table.inGroup(group) : table.all()))]);
         else
