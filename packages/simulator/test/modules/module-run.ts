@@ -48,6 +48,7 @@ export class Replica {
     const restore = this.machine.beginRestore(image.index);
     for (let piece = image.next(); piece !== undefined; piece = image.next()) restore.write(piece);
     image.close();
+    while (restore.prepare?.());
     restore.finish((error) => assert.ifError(error));
   }
 
@@ -67,7 +68,7 @@ export class Replica {
     ];
     const outputs = Object.fromEntries(kinds.map((kind) => [kind, note(kind)]));
     this.machine = createMachine({ backend: this.backend, outputs, founders: [], modules: ALL_MODULES });
-    this.machine.state(treeModule).listen(note('treeChanged'));
+    this.machine.state(treeModule).listen((change) => note('treeChanged')(change));
     this.machine.state(sessionsModule).listenForLockDelays((keys, delayNs) => {
       // Only a load says 'any', which is outside of all entries.
       note('lockDelay')(new Set(keys), delayNs);
