@@ -1,9 +1,9 @@
 /** The part `blobs` of a backup is a row of blobs, each with a head: version u8 · life, number and size, as u48 each. */
-import { crc32 } from 'node:zlib';
 import { MalformedBytes } from '@synod/consensus';
 import { BlobFormat } from '@synod/coordination/files/blobs/blob-format.ts';
 import type { SizedBlob } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
+import { crc32 } from '@synod/runtime/checksums/fast-crc.ts';
 
 export const GROUP = 'files';
 /** Beside the group's directory, so that it can be another disk. */

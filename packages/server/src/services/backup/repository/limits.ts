@@ -2,6 +2,8 @@
 
 /** A pack is written when it has this many bytes. A reader holds about twice as much. */
 export const PACK_BYTES = 8 * 1024 * 1024;
+/** A reader decrypts and checks about this much at a time. */
+export const OPENED_BYTES = 512 * 1024;
 /** A page of a recipe lists this many chunks on average, and at most four times as many. */
 export const RECIPE_PAGE_CHUNKS = 1024;
 /** A new backup takes no chunk from a pack of which the last one used less than this, so that the pack can expire. */

@@ -4,7 +4,7 @@ import { awaitedLater } from '../../../base/runtime/awaited-later.ts';
 import { BackupProblem, TargetRefusal } from '../backup-problem.ts';
 import type { BackupTarget } from '../targets/backup-target.ts';
 import { type BackupLabel, labelPath, labelsOf, WITNESS } from './backup-labels.ts';
-import { PACK_BYTES } from './limits.ts';
+import { OPENED_BYTES, PACK_BYTES } from './limits.ts';
 import {
   type BackupManifest,
   type BackupSummary,
@@ -245,21 +245,18 @@ export class BackupRepository {
 
   /** Checks each chunk. Neighbours in a pack are fetched together, while the reader uses those before them. */
   async *contents(chunks: readonly StoredChunk[]): AsyncGenerator<Buffer> {
-    let previous: Promise<Buffer[]> = Promise.resolve([]);
-    for (let from = 0, to = 0; from < chunks.length; from = to) {
-      for (let bytes = 0; to < chunks.length && bytes < PACK_BYTES; to++) bytes += chunks[to]![4];
-      const next = awaitedLater(this.fetchAll(chunks.slice(from, to)));
-      yield* await previous;
-      previous = next;
-    }
-    yield* await previous;
+    for await (const contents of oneAhead(this.openings(chunks))) yield* contents;
   }
 
-  private async fetchAll(chunks: readonly StoredChunk[]): Promise<Buffer[]> {
-    const contents = new Map<StoredChunk, Buffer>();
-    for (const [pack, ofPack] of Map.groupBy(chunks, ([, pack]) => pack))
-      await this.fetch(pack, ofPack, contents);
-    return chunks.map((chunk) => contents.get(chunk)!);
+  /** Opens few chunks at a time, so that their contents are garbage before the collector would move them. */
+  private async *openings(chunks: readonly StoredChunk[]): AsyncGenerator<() => Promise<Buffer[]>> {
+    const fetches = groupsOf(chunks, PACK_BYTES).map((group) => async () => ({
+      group,
+      stored: await this.fetch(group),
+    }));
+    for await (const { group, stored } of oneAhead(fetches))
+      for (const few of groupsOf(group, OPENED_BYTES))
+        yield () => Promise.all(few.map((chunk) => this.open(chunk, stored.get(chunk)!)));
   }
 
   private describe(): Promise<void> {
@@ -292,22 +289,52 @@ export class BackupRepository {
     return undefined;
   }
 
-  private async fetch(pack: string, chunks: StoredChunk[], into: Map<StoredChunk, Buffer>): Promise<void> {
+  /** The stored form of each chunk. */
+  private async fetch(chunks: readonly StoredChunk[]): Promise<Map<StoredChunk, Buffer>> {
     const { target } = this;
-    const path = packPath(pack);
-    const start = Math.min(...chunks.map(([, , offset]) => offset));
-    const end = Math.max(...chunks.map(([, , offset, length]) => offset + length));
-    const stored = await target.read(path, { start, end });
-    if (stored === undefined) throw new DamagedFile(target, path, 'is missing');
-    const open = async (chunk: StoredChunk): Promise<void> => {
-      const [id, , offset, length] = chunk;
-      const content = this.unseal(stored.subarray(offset - start, offset - start + length), path, offset);
-      if (content === undefined || (await this.seals[0]!.idInPool(content)) !== id)
-        throw new DamagedFile(target, path, `is damaged in the ${length} bytes from offset ${offset}`);
-      into.set(chunk, content);
-    };
-    await Promise.all(chunks.map(open));
+    const stored = new Map<StoredChunk, Buffer>();
+    for (const [pack, ofPack] of Map.groupBy(chunks, ([, pack]) => pack)) {
+      const start = Math.min(...ofPack.map(([, , offset]) => offset));
+      const end = Math.max(...ofPack.map(([, , offset, length]) => offset + length));
+      const span = await target.read(packPath(pack), { start, end });
+      if (span === undefined) throw new DamagedFile(target, packPath(pack), 'is missing');
+      for (const chunk of ofPack) {
+        const [, , offset, length] = chunk;
+        stored.set(chunk, span.subarray(offset - start, offset - start + length));
+      }
+    }
+    return stored;
   }
+
+  private async open([id, pack, offset, length]: StoredChunk, stored: Buffer): Promise<Buffer> {
+    const path = packPath(pack);
+    const content = this.unseal(stored, path, offset);
+    if (content !== undefined && (await this.seals[0]!.idInPool(content)) === id) return content;
+    throw new DamagedFile(this.target, path, `is damaged in the ${length} bytes from offset ${offset}`);
+  }
+}
+
+/** A group ends with the chunk at which its contents reach this size. */
+function groupsOf(chunks: readonly StoredChunk[], bytesMax: number): StoredChunk[][] {
+  const groups: StoredChunk[][] = [];
+  for (let from = 0, to = 0; from < chunks.length; from = to) {
+    for (let bytes = 0; to < chunks.length && bytes < bytesMax; to++) bytes += chunks[to]![4];
+    groups.push(chunks.slice(from, to));
+  }
+  return groups;
+}
+
+/** Yields the result of each job while the next job runs. */
+async function* oneAhead<Result>(
+  jobs: Iterable<() => Promise<Result>> | AsyncIterable<() => Promise<Result>>,
+): AsyncGenerator<Result> {
+  let previous: Promise<Result> | undefined;
+  for await (const job of jobs) {
+    const next = awaitedLater(job());
+    if (previous !== undefined) yield await previous;
+    previous = next;
+  }
+  if (previous !== undefined) yield await previous;
 }
 
 /** Null: the repository is not encrypted. Undefined: the text is damaged. */

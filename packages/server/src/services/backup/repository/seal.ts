@@ -16,6 +16,7 @@ import {
   hkdfSync,
   type KeyObject,
   subtle,
+  type webcrypto,
 } from 'node:crypto';
 import { constants, crc32, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { isPublicLine } from '../../../base/flags/passphrase-file.ts';
@@ -35,6 +36,8 @@ export class BackupSeal {
   readonly isPublic: boolean;
   private readonly passphrase: string | undefined;
   private readonly idKey: KeyObject | undefined;
+  /** `idKey` in the form that `subtle` takes. */
+  private poolKey: webcrypto.CryptoKey | undefined;
   private last: { readonly path: string; readonly key: KeyObject } | undefined;
 
   constructor(passphrase: string | undefined) {
@@ -55,7 +58,8 @@ export class BackupSeal {
   async idInPool(content: Buffer): Promise<string> {
     if (content.length < POOL_BYTES_MIN) return this.idOf(content);
     const bytes = content as Buffer<ArrayBuffer>;
-    const key = this.idKey?.toCryptoKey({ name: 'HMAC', hash: 'SHA-256' }, false, ['sign']);
+    this.poolKey ??= this.idKey?.toCryptoKey({ name: 'HMAC', hash: 'SHA-256' }, false, ['sign']);
+    const key = this.poolKey;
     const digest = await (key === undefined
       ? subtle.digest('SHA-256', bytes)
       : subtle.sign('HMAC', key, bytes));
