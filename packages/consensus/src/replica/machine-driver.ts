@@ -6,24 +6,20 @@
 
 import type { CoreStatus } from '../core/core.ts';
 import type { SnapshotMeta } from '../core/effects.ts';
-import type { AnyStateMachine, AsyncStateMachine, Clock, Disk, StateMachine } from '../core/ports.ts';
+import type { AsyncStateMachine, StateMachine } from '../core/ports.ts';
 import { successorOf } from '../core/successor.ts';
 import type { Entry } from '../vocabulary/entry.ts';
 import { allMembers } from '../vocabulary/membership.ts';
-import type { GroupNumber, LogIndex, MemberId, Ticket } from '../vocabulary/numbers.ts';
+import type { LogIndex, MemberId, Ticket } from '../vocabulary/numbers.ts';
 import { APPLY_ENTRIES_PER_TURN } from './limits.ts';
 import type { ElectionTimeout } from './patience-gauge.ts';
-import { restoreSnapshot } from './snapshot-restore.ts';
+import { type RestorePorts, restoreSnapshot } from './snapshot-restore.ts';
 
 type Task =
   | { readonly kind: 'apply'; readonly entries: readonly Entry[]; next: number }
   | { readonly kind: 'restore'; readonly meta: SnapshotMeta; readonly after: Ticket };
 
-export interface MachineDriverPorts {
-  readonly machine: AnyStateMachine;
-  readonly disk: Disk;
-  readonly clock: Clock;
-  readonly group: GroupNumber;
+export interface MachineDriverPorts extends RestorePorts {
   /** The newest durable write of the log. */
   durableTicket(): Ticket;
   /** The state machine holds everything up to here. */

@@ -17,8 +17,8 @@ export interface RestorePorts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly group: GroupNumber;
-  /** Nobody is served yet. So the machine need not prepare the new state beside the old one, which takes the memory for both. */
-  readonly isStart?: boolean;
+  /** False: the machine replaces its state in one turn, and need not hold both states in memory. Default: true. */
+  readonly mayHoldTwoStates?: (() => boolean) | undefined;
 }
 
 export function streamsOf(machine: AnyStateMachine): ImageStreams | undefined {
@@ -63,8 +63,9 @@ export function restoreSnapshot(
     }
   };
   const later = (step: () => void): void => clock.defer(() => image && attempt(step));
+  const prepares = ports.mayHoldTwoStates?.() ?? true;
   const end = (): void => {
-    if (!ports.isStart && image?.prepare?.() === true) {
+    if (prepares && image?.prepare?.() === true) {
       later(end);
       return;
     }

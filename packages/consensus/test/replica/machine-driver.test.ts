@@ -128,3 +128,26 @@ for (const step of ['write', 'finish'] as const)
     restoreSnapshot(ports, logIndex(5), (failure, error) => reports.push(`${error?.kind}: ${failure}`));
     assert.match(reports.join(), /^full: .* no space is left for state/);
   });
+
+for (const mayHoldTwoStates of [true, false])
+  test(`a restore prepares in turns ${mayHoldTwoStates ? 'until it is given up' : 'only with the memory for two states'}`, () => {
+    const bench = ReplicaBench.opened();
+    const { machine, disk } = bench;
+    const beginRestore = machine.beginRestore.bind(machine);
+    const calls: string[] = [];
+    machine.beginRestore = (index) => ({
+      ...beginRestore(index),
+      prepare: () => calls.push('prepare') > 0,
+      finish: () => calls.push('finish'),
+      abort: () => calls.push('abort'),
+    });
+    const jobs: (() => void)[] = [];
+    const clock = { nowMs: () => 0, defer: (job: () => void) => jobs.push(job) };
+    putSnapshot(bench, 5, ['a']);
+    const ports = { machine, disk, clock, group: GROUP_ZERO, mayHoldTwoStates: () => mayHoldTwoStates };
+    const giveUp = restoreSnapshot(ports, logIndex(5), (failure) => assert.fail(failure));
+    jobs.shift()?.();
+    giveUp();
+    jobs.shift()?.();
+    assert.deepEqual(calls, mayHoldTwoStates ? ['prepare', 'prepare', 'abort'] : ['finish']);
+  });

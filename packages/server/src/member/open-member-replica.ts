@@ -32,6 +32,7 @@ import { feedAddressOf, type PeerBook } from '@synod/runtime/start/peer-book.ts'
 import { findLostEnd } from '@synod/runtime/storage/journal-end.ts';
 import { CLOCK } from '@synod/runtime/time/runtime.ts';
 import { fitsSnapshot, logBytesMaxIn, segmentBytesIn } from '@synod/runtime/volume/log-sizes.ts';
+import { fitsTwice } from '../base/runtime/memory-use.ts';
 import type { GroupReplicaRequest } from '../engine/groups/group-surroundings.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { LAGGARD_MEMORY_SHARE, LOG_MEMORY_SHARE, memoryLimitOf } from '../host/memory-limit.ts';
@@ -100,6 +101,7 @@ function open(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<Opened
     openReplica(
       {
         thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
+        mayHoldTwoStates: () => request.machine.appliedIndex === 0 || fitsTwice(memoryLimitOf(config)),
         ...request,
         ...journalOptions(owner, request),
         electionTimeoutTicks: electionTicks,

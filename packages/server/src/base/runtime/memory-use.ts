@@ -35,6 +35,12 @@ export async function memoryUse(): Promise<MemoryUse> {
   };
 }
 
+/** Whether all that this process and its main heap hold now could be there twice, with a fifth to spare. */
+export function fitsTwice(limitBytes: number): boolean {
+  const heap = getHeapStatistics();
+  return Math.max(privateBytes() / limitBytes, heap.used_heap_size / heap.heap_size_limit) <= 2 / 5;
+}
+
 async function heapOf(thread: Worker): Promise<HeapInfo> {
   const heap = await thread.getHeapStatistics();
   return streamingThreads.has(thread) ? { ...heap, external_memory: 0 } : heap;
