@@ -88,6 +88,9 @@ export const ZNODES_A_REAP_MAX = 1_000;
 /** Bytes in one piece of an image. */
 export const IMAGE_PIECE_BYTES = 64 * 1024;
 
+/** A start builds the index of fewer rows in about a fifth of a second, so it is not saved. */
+export const SAVED_INDEX_ROWS_MIN = 200_000;
+
 /** Uncommitted rows in the backend that cause a commit at the next tick. */
 export const COMMIT_ROWS = 5_000;
 

@@ -23,7 +23,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
     run: (driver) => driver.write(driver.members[0]!, 'a', 3, [300]),
   },
   maintenance: { size: 1, isShort: true, creates: [COPY], removes: [], run: maintenance },
-  alone: { size: 1, isShort: false, creates: [COPY], removes: [SEGMENT], run: alone },
+  alone: { size: 1, isShort: false, creates: [COPY, /^state\.index/], removes: [SEGMENT], run: alone },
   cluster: { size: 3, isShort: false, creates: [/^state\.arriving/], removes: [SEGMENT], run: cluster },
   'cluster-with-files': {
     size: 3,

@@ -73,6 +73,8 @@ export interface Backend extends BackendReader {
   beginReplace(): BackendReplacement;
   /** Without them, a snapshot is a file before it is a store. */
   readonly received?: ReceivedStores;
+  /** Without it, every start builds the index of keys from all rows. */
+  readonly cache?: RowCache;
   /**
    * Returns unused space to the disk. Reads and writes go on, commits wait. An error leaves the store as it was. A
    * call during another one ends together with it.
@@ -119,4 +121,23 @@ export interface ArrivingStore extends Pick<BackendReplacement, 'put' | 'abort'>
   waits(resume: () => void): boolean;
   /** The store survives a power cut from `done` on. */
   keep(done: DiskCallback): void;
+}
+
+/** Holds bytes that were derived from the first rows of the revisions' table, for as long as these rows stay the same. It may lose them at any time. */
+export interface RowCache {
+  /** The saved pieces, or none. Those that were read count only if the end is reached. @throws MalformedBytes */
+  read(): Iterable<Uint8Array>;
+  /** Takes the pieces in spare time, and then replaces the saved ones. The rows must be committed. Only one save runs at a time. */
+  save(content: CacheContent, done: (isSaved: boolean) => void): void;
+  discard(): void;
+}
+
+export interface CacheContent {
+  /** The rows are those below this key. */
+  readonly end: Uint8Array;
+  readonly rowCount: number;
+  /** Asked before each step. It must be false once one of the rows may have changed. */
+  isWanted(): boolean;
+  /** Undefined at the end. */
+  next(): Uint8Array | undefined;
 }

@@ -2,7 +2,7 @@
  * A Backend in memory, for tests and simulations. It keeps committed and merely written rows apart, so that `crash`
  * can lose the latter as a power cut would.
  */
-import { assert, latin1Decode, latin1Encode } from '@synod/consensus';
+import { assert, crc32c, latin1Decode, latin1Encode } from '@synod/consensus';
 import {
   type Backend,
   type BackendReader,
@@ -11,6 +11,7 @@ import {
   type FilledStore,
   type ReceivedStores,
   type Row,
+  type RowCache,
   type ScanOptions,
   TABLE,
   type Table,
@@ -86,6 +87,10 @@ export class MemoryBackend implements Backend {
   private committed = new Tables();
   /** The received stores that a crash leaves. */
   private kept = new Map<number, Tables>();
+  /** What the cache holds, and a checksum of the committed rows from which it was derived. */
+  private cached:
+    | { readonly end: Uint8Array; readonly rows: number; readonly pieces: Uint8Array[] }
+    | undefined;
   /** Written since the last call of `commit`. */
   private fresh: Write[] = [];
   private readonly defer: (job: () => void) => void;
@@ -208,6 +213,35 @@ export class MemoryBackend implements Backend {
     },
   };
 
+  readonly cache: RowCache = {
+    read: () =>
+      this.cached && this.cached.rows === sumBelow(this.current, this.cached.end) ? this.cached.pieces : [],
+    save: (content, done) => {
+      const life = this.lives;
+      const cached = {
+        end: content.end,
+        rows: sumBelow(this.committed, content.end),
+        pieces: [] as Uint8Array[],
+      };
+      const step = (): void => {
+        if (life !== this.lives) return;
+        const isWanted = content.isWanted();
+        const piece = isWanted ? content.next() : undefined;
+        if (piece !== undefined) {
+          cached.pieces.push(piece);
+          this.defer(step);
+          return;
+        }
+        if (isWanted) this.cached = cached;
+        done(isWanted);
+      };
+      this.defer(step);
+    },
+    discard: () => {
+      this.cached = undefined;
+    },
+  };
+
   get pendingRows(): number {
     return this.commits.reduce((sum, { rows }) => sum + rows, this.fresh.length);
   }
@@ -240,6 +274,7 @@ export class MemoryBackend implements Backend {
     copy.committed = this.committed.copy();
     copy.current = this.committed.copy();
     copy.kept = new Map(this.kept);
+    copy.cached = this.cached;
     return copy;
   }
 
@@ -275,6 +310,13 @@ export class MemoryBackend implements Backend {
       commit.done(undefined);
     });
   }
+}
+
+function sumBelow(tables: Tables, end: Uint8Array): number {
+  let sum = 0;
+  for (const { key, value } of tables.scan(TABLE.revisions, { to: end }))
+    sum = crc32c(value, 0, value.length, crc32c(key, 0, key.length, sum));
+  return sum;
 }
 
 /** Whether a row may become durable before the rest of its commit. */

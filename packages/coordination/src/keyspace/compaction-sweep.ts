@@ -5,9 +5,7 @@
  *
  * After a restart the sweep begins again, and does not find what it removed before.
  */
-import { TABLE } from '../backend/backend.ts';
 import { SortedPairs } from '../order/sorted-pairs.ts';
-import { rowKey } from './row.ts';
 import type { KeyspaceStore } from './store.ts';
 
 /** A row counts as a neighbour of the one before if no more rows than this lie between them. */
@@ -45,10 +43,14 @@ export class CompactionSweep {
     this.loadedRevision = this.store.compactRevision;
   }
 
+  get isDue(): boolean {
+    return this.sweptRevision < this.store.compactRevision;
+  }
+
   /** Visits or removes about `rowsMax` rows. @returns whether there is more to do */
   step(rowsMax: number): boolean {
     const { compactRevision, index, tally } = this.store;
-    if (this.sweptRevision >= compactRevision) return false;
+    if (!this.isDue) return false;
     this.sweep ??= {
       target: compactRevision,
       places: new SortedPairs(),
@@ -64,7 +66,7 @@ export class CompactionSweep {
     this.sweep = undefined;
     this.sweptRevision = sweep.target;
     if (sweep.hasRemoved || sweep.target > this.loadedRevision) tally.compactions++;
-    return this.sweptRevision < compactRevision;
+    return this.isDue;
   }
 
   /** Of the next entry. @returns the work, in rows */
@@ -86,14 +88,14 @@ export class CompactionSweep {
   }
 
   private removeRows(sweep: Sweep, rowsMax: number): void {
-    const { backend, tally } = this.store;
+    const { tally } = this.store;
     for (const place of sweep.places.takeFirst(rowsMax)) {
       const { rank: revision, number: sub } = place;
       const last = this.lastRemoved;
       const gap = revision === last.rank ? sub - last.number - 1 : revision - last.rank - 1 + sub;
       if (gap > RUN_GAP_MAX) tally.runsCompacted++;
       tally.rowsCompacted++;
-      backend.remove(TABLE.revisions, rowKey(revision, sub));
+      this.store.removeRow(revision, sub);
       this.lastRemoved = place;
       sweep.hasRemoved = true;
     }

@@ -7,9 +7,10 @@
  *     revision 9, sub 0, version 0 (a tombstone)      past: [5, 0, 1,  7, 1, 2]
  *                                                            revision, sub, version of each, oldest first
  */
+import type { ByteWriter } from '@synod/consensus';
 import type { Key } from '../state/values.ts';
 import { type CellAddress, type CellPage, type Cells, cellOf } from './cells.ts';
-import { comparePacked, type PackedKey, packedWord, unpackKey } from './packed-key.ts';
+import { comparePacked, type PackedKey, packedWord, unpackKey, writePacked } from './packed-key.ts';
 
 /** An entry begins with three numbers. */
 const REVISION = 0;
@@ -73,6 +74,11 @@ export class KeyEntry {
   /** Makes a new string each time. */
   get key(): Key {
     return unpackKey(this.page.words, 2 * this.cell + KEY);
+  }
+
+  /** For `PackedKey.read`. */
+  writeKey(writer: ByteWriter): void {
+    writePacked(writer, this.page.words, 2 * this.cell + KEY);
   }
 
   /** The revision of the last change. Monotonic. */
@@ -215,7 +221,7 @@ export class KeyEntry {
   }
 
   /** The number of changes before a revision. */
-  private countBefore(revision: number): number {
+  countBefore(revision: number): number {
     if (this.revision < revision) return this.changeCount;
     let low = 0;
     let high = this.pastLength;

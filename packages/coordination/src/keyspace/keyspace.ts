@@ -4,7 +4,7 @@
  */
 import { assert, type LogIndex, logIndex, unreachable } from '@synod/consensus';
 import type { Rights } from '../auth/rights.ts';
-import type { Backend, BackendReader } from '../backend/backend.ts';
+import type { Backend, BackendReader, RowCache } from '../backend/backend.ts';
 import { APPLY_LIMITS, ApplyMeter } from '../state/apply-meter.ts';
 import type { Caller, Refusal } from '../state/caller.ts';
 import { atOnce, type LoadSteps } from '../state/load-steps.ts';
@@ -38,6 +38,7 @@ import { KeyspaceRights, type LeaseKeys } from './keyspace-rights.ts';
 import type { LateTombstones } from './late-tombstones.ts';
 import { rangeAt, rangePage } from './range.ts';
 import { tombstone } from './row.ts';
+import { IndexImage, type IndexSaving } from './saved-index.ts';
 import { KeyspaceStore, type KeyspaceTally, type LeaseAttachments, type SessionLocks } from './store.ts';
 import { runTransaction } from './transaction.ts';
 import { KeyspaceWrite, putFailure } from './write.ts';
@@ -99,15 +100,22 @@ export class Keyspace implements ModuleState<KeyspaceCommand, KeyspaceResult> {
 
   load(): void {
     this.store.unload();
-    atOnce(this.prepareLoad(this.store.backend))();
+    const { backend } = this.store;
+    atOnce(this.prepareLoad(backend, backend.cache))();
   }
 
-  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
-    const derived = yield* deriveKeyspace(rows);
+  *prepareLoad(rows: BackendReader, cache?: RowCache): LoadSteps<() => void> {
+    const derived = yield* deriveKeyspace(rows, cache);
     return () => {
       this.store.load(derived);
       this.compaction.restart();
     };
+  }
+
+  get indexSaving(): IndexSaving {
+    const { store, compaction } = this;
+    const beginImage = () => (compaction.isDue ? undefined : new IndexImage(store));
+    return { rowCount: store.rowCount, savedRowCount: store.savedRowCount, beginImage };
   }
 
   /** The current record of a key, while no entry is partly applied or inside one. */

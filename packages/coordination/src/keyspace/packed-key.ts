@@ -1,5 +1,5 @@
 /** A key as 32-bit words: its length, then its bytes, big-endian and filled with zeros. Such words compare as the bytes do. */
-import { latin1Decode } from '@synod/consensus';
+import { type ByteReader, type ByteWriter, latin1Decode } from '@synod/consensus';
 import { type Key, key as toKey } from '../state/values.ts';
 
 function wordCountOf(keyBytes: number): number {
@@ -13,9 +13,7 @@ export class PackedKey {
   hash = 0;
 
   set(key: Key): void {
-    this.wordCount = wordCountOf(key.length);
-    if (this.words.length < this.wordCount) this.words = new Uint32Array(2 * this.wordCount);
-    this.words[0] = key.length;
+    this.setLength(key.length);
     let hash = key.length;
     for (let at = 0; at < key.length; ) {
       let word = 0;
@@ -26,6 +24,18 @@ export class PackedKey {
       hash ^= hash >>> 15;
     }
     this.hash = hash;
+  }
+
+  /** Takes a key from `writePacked`, but not its hash. */
+  read(reader: ByteReader): void {
+    this.setLength(reader.varint());
+    for (let at = 1; at < this.wordCount; at++) this.words[at] = reader.u32();
+  }
+
+  private setLength(keyBytes: number): void {
+    this.wordCount = wordCountOf(keyBytes);
+    if (this.words.length < this.wordCount) this.words = new Uint32Array(2 * this.wordCount);
+    this.words[0] = keyBytes;
   }
 
   /** Negative if this key comes before the one that begins at `words[start]`, and 0 if they are equal. */
@@ -54,6 +64,11 @@ export function comparePacked(
 /** 0 after the last word. */
 export function packedWord(words: Uint32Array, start: number, at: number): number {
   return at < wordCountOf(words[start]!) ? words[start + at]! : 0;
+}
+
+export function writePacked(writer: ByteWriter, words: Uint32Array, start: number): void {
+  writer.varint(words[start]!);
+  for (let at = 1; at < wordCountOf(words[start]!); at++) writer.u32(words[start + at]!);
 }
 
 export function unpackKey(words: Uint32Array, start: number): Key {

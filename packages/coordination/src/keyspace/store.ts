@@ -18,7 +18,7 @@ import {
   type SessionId,
   revision as toRevision,
 } from '../state/values.ts';
-import type { ChangePlace, KeyEntry } from './key-entry.ts';
+import type { ChangePlace } from './key-entry.ts';
 import { KeyIndex, type WideSpan } from './key-index.ts';
 import { LateTombstones } from './late-tombstones.ts';
 import { decodeRow, encodeRecordRow, encodeTombstoneRow, type RevisionRow, rowKey } from './row.ts';
@@ -32,6 +32,8 @@ export const NEVER_COMPACTED = -1;
 export interface DerivedKeyspace {
   readonly revision: Revision;
   readonly compactedTo: number;
+  readonly rowCount: number;
+  readonly savedRowCount: number;
   readonly index: KeyIndex;
   readonly leaseOfKey: TextMap<Key, LeaseId>;
   readonly keysOfLease: ReadonlyMap<LeaseId, SortedKeys>;
@@ -69,6 +71,10 @@ export class KeyspaceStore {
   compactedBefore: number = NEVER_COMPACTED;
   /** Rises with every `load`, so that a hash that began before it notices. */
   loads = 0;
+  /** The rows in the table, including those of large deletions that are still to be written. */
+  rowCount = 0;
+  /** How many of them a start would find in the saved index. */
+  savedRowCount = 0;
 
   constructor(backend: Backend, leases: LeaseAttachments, sessions: SessionLocks) {
     this.backend = backend;
@@ -83,8 +89,11 @@ export class KeyspaceStore {
   }
 
   /** Takes the state of the backend's rows, at the start and after a restore. */
-  load({ revision, compactedTo, index, leaseOfKey, keysOfLease, sessionOfKey }: DerivedKeyspace): void {
+  load(derived: DerivedKeyspace): void {
+    const { revision, compactedTo, index, leaseOfKey, keysOfLease, sessionOfKey } = derived;
     this.loads++;
+    this.rowCount = derived.rowCount;
+    this.savedRowCount = derived.savedRowCount;
     this.removeRowsAbove(revision);
     this.index = index;
     this.tombstones = new LateTombstones(this.backend, index);
@@ -115,8 +124,8 @@ export class KeyspaceStore {
     return bytes === undefined ? undefined : decodeRow(toRevision(place.revision), bytes);
   }
 
-  /** The row with the current state of an existing key. */
-  liveRow(entry: KeyEntry): RevisionRow {
+  /** The row of a change that is not compacted, such as the last one of an existing key. */
+  liveRow(entry: ChangePlace): RevisionRow {
     const row = this.row(entry);
     assert(row !== undefined, `the row of a live key is there (revision ${entry.revision})`);
     return row;
@@ -139,6 +148,7 @@ export class KeyspaceStore {
     this.backend.put(TABLE.revisions, rowKey(modRevision, sub), encodeRecordRow(record));
     this.index.change(key, modRevision, sub, record.version, record.createRevision);
     this.indexRevision = modRevision;
+    this.rowCount++;
     this.attach(key, record.lease);
     this.noteHolder(key, record.lock?.session ?? NO_SESSION);
   }
@@ -147,6 +157,7 @@ export class KeyspaceStore {
   remove(key: Key, revision: Revision, sub: number): void {
     this.backend.put(TABLE.revisions, rowKey(revision, sub), encodeTombstoneRow(key));
     this.index.change(key, revision, sub, 0, 0);
+    this.rowCount++;
     this.indexRevision = revision;
     this.attach(key, NO_LEASE);
     this.noteHolder(key, NO_SESSION);
@@ -159,7 +170,9 @@ export class KeyspaceStore {
 
   /** As `remove` for every key of a range, which has some. Visits only the attached keys, and yields after each. The rows follow later. */
   *removeAll(range: WideSpan, revision: Revision, firstSub: number): Generator<void, void> {
-    this.tombstones.add(revision, firstSub, this.index.deleteAll(range, revision, firstSub));
+    const runs = this.index.deleteAll(range, revision, firstSub);
+    this.tombstones.add(revision, firstSub, runs);
+    for (const { count } of runs) this.rowCount += count;
     this.indexRevision = revision;
     for (const key of this.leaseOfKey.keys()) {
       if (isWithin(range, key)) this.attach(key, NO_LEASE);
@@ -174,11 +187,19 @@ export class KeyspaceStore {
   /** As `remove` for existing keys in byte order. The rows follow later. */
   removeEach(keys: readonly Key[], revision: Revision, firstSub: number): void {
     this.tombstones.add(revision, firstSub, this.index.deleteEach(keys, revision, firstSub));
+    this.rowCount += keys.length;
     this.indexRevision = revision;
     for (const key of keys) {
       this.attach(key, NO_LEASE);
       this.noteHolder(key, NO_SESSION);
     }
+  }
+
+  /** Removes a row that has left the index. The saved index then no longer fits the rows. */
+  removeRow(revision: number, sub: number): void {
+    this.backend.remove(TABLE.revisions, rowKey(revision, sub));
+    this.rowCount--;
+    this.savedRowCount = 0;
   }
 
   /** Removes the rows that went ahead of a commit which never ended. */

@@ -216,6 +216,10 @@ export class CoordinationMachine implements Machine {
     return this.keyspace.tally;
   }
 
+  get indexSaving(): Keyspace['indexSaving'] {
+    return this.keyspace.indexSaving;
+  }
+
   get history(): WatchHistory {
     return this.keyspace.history;
   }

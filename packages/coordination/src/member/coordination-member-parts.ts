@@ -27,7 +27,7 @@ export interface CoordinationMemberParts {
   readonly replica: Replica;
   readonly machine: CoordinationMachine;
   /** The machine's backend. */
-  readonly backend: Pick<Backend, 'pendingRows' | 'pendingBytes' | 'sizes' | 'defragment'>;
+  readonly backend: Pick<Backend, 'cache' | 'pendingRows' | 'pendingBytes' | 'sizes' | 'defragment'>;
   readonly clock: Clock;
   readonly transport: Pick<Transport, 'send' | 'roundTrip'>;
   /** The replica's transport, which sends no entries to members that cannot read them. */

@@ -69,8 +69,8 @@ import { ModuleLeadership } from './module-leadership.ts';
 import { ObserverWork } from './observer-work.ts';
 import { Publication } from './publication.ts';
 import { SessionWork } from './session-work.ts';
-import { makeAutoCompaction, makeSpaceGuard, type SpaceWorkParts } from './space-work.ts';
-import { Upkeep } from './upkeep.ts';
+import { makeAutoCompaction, makeSpaceGuard, makeUpkeep, type SpaceWorkParts } from './space-work.ts';
+import type { Upkeep } from './upkeep.ts';
 
 /** After this many election timeouts without a leader, a member counts as cut off. */
 const CUT_OFF_ELECTIONS = 3;
@@ -180,14 +180,9 @@ export class CoordinationMember implements OutputReceivers {
     this.publication = new Publication((command, completion) =>
       this.service.submit(command, completion, MEMBER_CALLER),
     );
-    this.upkeep = new Upkeep({
-      ...parts,
-      measurements,
-      rowsWritten: () => {
-        this.hub.rowsWritten();
-        this.pump.wake();
-      },
-      failed: (error) => parts.observe({ kind: 'commitFailed', detail: error.message }),
+    this.upkeep = makeUpkeep({ ...parts, measurements }, () => {
+      this.hub.rowsWritten();
+      this.pump.wake();
     });
     this.autoCompaction = makeAutoCompaction(spaceParts);
     this.corruption = this.makeCorruptionChecks();

@@ -8,6 +8,7 @@ import {
   DELETED_ROWS_A_TURN,
   LEASE_CHECKPOINT_INTERVAL_MS,
   LEASE_EXPIRIES_A_BATCH,
+  SAVED_INDEX_ROWS_MIN,
   SWEEP_ROWS_A_TURN,
   WATCH_CATCH_UP_ROWS_A_TURN,
   WATCH_LIMITS,
@@ -26,6 +27,8 @@ export interface MemberPaces {
   readonly znodeReapIntervalMs: number;
   readonly deletedRowsATurn: number;
   readonly sweepRowsATurn: number;
+  /** The index of a keyspace with fewer rows is not saved. */
+  readonly savedIndexRowsMin: number;
   readonly commitRows: number;
   readonly commitIntervalMs: number;
   /** Entries wait while the rows of so many commits are not written. Undefined: they never wait. */
@@ -42,6 +45,7 @@ export const SHIPPED_PACES: MemberPaces = {
   znodeReapIntervalMs: ZNODE_REAP_INTERVAL_MS,
   deletedRowsATurn: DELETED_ROWS_A_TURN,
   sweepRowsATurn: SWEEP_ROWS_A_TURN,
+  savedIndexRowsMin: SAVED_INDEX_ROWS_MIN,
   commitRows: COMMIT_ROWS,
   commitIntervalMs: COMMIT_INTERVAL_MS,
   stallTicks: 3,

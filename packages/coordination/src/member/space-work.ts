@@ -1,4 +1,5 @@
 /** What keeps a member's store within its quota: compaction by schedule, compaction near the quota, and the alarm. */
+
 import { importsModule } from '../imports/imports-module.ts';
 import type { Command, CommandResult } from '../machine/commands.ts';
 import { AutoCompaction, compactor } from '../service/auto-compaction.ts';
@@ -7,6 +8,8 @@ import type { ServiceFailure } from '../service/service-api.ts';
 import { SpaceGuard } from '../service/space-guard.ts';
 import { revision } from '../state/values.ts';
 import type { CoordinationMemberParts } from './coordination-member-parts.ts';
+import { IndexSaver } from './index-saver.ts';
+import { Upkeep, type UpkeepParts } from './upkeep.ts';
 
 /** A smaller deletion frees little. etcd makes no revision there, so Synod does not either. */
 const LARGE_DELETION_KEYS = 1_000;
@@ -65,4 +68,16 @@ function compactorOf({
   observe,
 }: Pick<SpaceWorkParts, 'submit' | 'observe'>): ReturnType<typeof compactor> {
   return compactor(submit, (upTo, failure) => observe({ kind: 'autoCompacted', upTo, failure }));
+}
+
+export function makeUpkeep(
+  parts: CoordinationMemberParts & Pick<UpkeepParts, 'measurements'>,
+  rowsWritten: () => void,
+): Upkeep {
+  return new Upkeep({
+    ...parts,
+    saver: new IndexSaver(parts),
+    rowsWritten,
+    failed: (error) => parts.observe({ kind: 'commitFailed', detail: error.message }),
+  });
 }

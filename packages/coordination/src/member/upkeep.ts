@@ -1,10 +1,11 @@
-/** Background work of a member: commits the state, writes the rows of large deletions, and removes compacted rows. */
+/** Background work of a member: commits the state, writes the rows of large deletions, removes compacted rows and saves the index. */
 import type { Clock } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
 import { COMMIT_BYTES, SWEEP_HELD_AT_COMMITS } from '../limits.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
 import type { StoreBacklog } from '../machine/machine-api.ts';
 import type { MemberMeasurements } from '../service/member-measurements.ts';
+import type { IndexSaver } from './index-saver.ts';
 import type { MemberPaces } from './paces.ts';
 
 /** The rows of a large deletion go to the disk in pieces of this share of a commit. Passing a piece to the store holds the thread. */
@@ -37,6 +38,7 @@ export interface UpkeepParts {
     MemberPaces,
     'commitRows' | 'commitsBehindMax' | 'commitIntervalMs' | 'deletedRowsATurn' | 'sweepRowsATurn'
   >;
+  readonly saver?: Pick<IndexSaver, 'tick' | 'stop'> | undefined;
   /** Called after each piece of a large deletion's rows. */
   readonly rowsWritten?: () => void;
   /** A commit failed, so the member must stop. */
@@ -91,6 +93,7 @@ export class Upkeep implements StoreBacklog {
 
   tick(): void {
     this.beginSweep();
+    if (!this.committing) this.parts.saver?.tick();
     if (this.applyMore !== undefined && !this.isLong) this.releaseEntries();
     const { machine, backend, clock, paces } = this.parts;
     if (this.committing && this.committing.progress !== backend.progress) this.noteProgress();
@@ -114,6 +117,7 @@ export class Upkeep implements StoreBacklog {
 
   stop(): void {
     this.stopped = true;
+    this.parts.saver?.stop();
   }
 
   private releaseEntries(): void {

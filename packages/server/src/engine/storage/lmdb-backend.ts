@@ -22,6 +22,7 @@ import type {
 import { closeToOthers } from '@synod/network/files/durable-files.ts';
 import { RESERVE_BYTES_MAX } from '@synod/runtime/volume/limits.ts';
 import { mebibytes, spaceNow } from '@synod/runtime/volume/volume-space.ts';
+import { CACHE_FILE, CacheFile } from './cache-file.ts';
 import { commitParts } from './commit-parts.ts';
 import { LmdbEnvironment, onDisk, removeEnvironment, syncDirectory } from './lmdb-environment.ts';
 import { mergedScan } from './merged-scan.ts';
@@ -77,6 +78,7 @@ export interface RowWatcher {
 export class LmdbBackend implements Backend {
   watcher: RowWatcher | undefined = undefined;
   readonly received: LmdbReceivedStores;
+  readonly cache: CacheFile;
   private readonly options: LmdbBackendOptions;
   private environment: LmdbEnvironment;
   /** Rows written since the last call of `commit`. */
@@ -108,7 +110,11 @@ export class LmdbBackend implements Backend {
     tidy(options.directory);
     this.received = new LmdbReceivedStores(options.directory, (...store) => this.replaceBy(...store));
     this.environment = new LmdbEnvironment(join(options.directory, STATE_FILE));
-    if (options.acceptsWrongRows) this.environment.acceptRows();
+    this.cache = new CacheFile(options.directory, () => this.environment);
+    if (!options.acceptsWrongRows) return;
+    this.environment.acceptRows();
+    // The file trusts the checksum that the rows no longer have.
+    rmSync(join(options.directory, CACHE_FILE), { force: true });
   }
 
   get openViewCount(): number {
@@ -227,6 +233,7 @@ export class LmdbBackend implements Backend {
     this.closed = true;
     await this.copying;
     await this.writing;
+    await this.cache.close();
     await this.received.close();
     await this.environment.close();
   }

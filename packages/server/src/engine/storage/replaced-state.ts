@@ -5,6 +5,7 @@
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { syncNames, writeWhole } from '@synod/network/files/durable-files.ts';
+import { CACHE_FILE } from './cache-file.ts';
 import { STATE_FILE } from './lmdb-backend.ts';
 import { isForeign } from './other-disks.ts';
 
@@ -14,7 +15,13 @@ const MARK = 'synod.rebuild';
 const REPLACED_FILE = 'state.replaced.lmdb';
 const SNAPSHOT_DIRECTORY = 'snapshot';
 /** Everything in a directory that belongs to its state. */
-export const STATE_NAMES: readonly string[] = [STATE_FILE, REPLACED_FILE, SNAPSHOT_DIRECTORY, MARK];
+export const STATE_NAMES: readonly string[] = [
+  STATE_FILE,
+  CACHE_FILE,
+  REPLACED_FILE,
+  SNAPSHOT_DIRECTORY,
+  MARK,
+];
 
 /**
  * May be interrupted after any step. Without a state and a mark, a start reports what is missing or replays the whole
@@ -49,7 +56,9 @@ export function deleteState(directory: string): boolean {
   return true;
 }
 
+/** And the saved index. */
 function removeSnapshots(directory: string): void {
+  rmSync(join(directory, CACHE_FILE), { force: true });
   const snapshots = join(directory, SNAPSHOT_DIRECTORY);
   for (const name of existsSync(snapshots) ? readdirSync(snapshots) : [])
     if (!isForeign(name)) rmSync(join(snapshots, name));

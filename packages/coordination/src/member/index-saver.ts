@@ -1,0 +1,76 @@
+/** Saves the index of a large keyspace in the backend's cache, so that a start need not build it. A save that fails only costs that start time. */
+import type { Clock } from '@synod/consensus';
+import type { Backend, RowCache } from '../backend/backend.ts';
+import { rowKey } from '../keyspace/row.ts';
+import type { IndexImage } from '../keyspace/saved-index.ts';
+import type { CoordinationMachine } from '../machine/machine.ts';
+import type { MemberPaces } from './paces.ts';
+
+/** A save is due when this share of the rows is not in the saved index. */
+const UNSAVED_SHARE = 1 / 8;
+/** Saves take at most this share of the thread's time. */
+const TIME_SHARE = 1 / 100;
+/** A save counts as at least this long. So one that fails at once is not repeated at every tick. */
+const SAVE_MS_MIN = 50;
+
+export interface IndexSaverParts {
+  readonly machine: Pick<CoordinationMachine, 'indexSaving' | 'isSettled' | 'persist'>;
+  readonly backend: Pick<Backend, 'cache'>;
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly paces: Pick<MemberPaces, 'savedIndexRowsMin' | 'sweepRowsATurn'>;
+}
+
+export class IndexSaver {
+  private readonly parts: IndexSaverParts;
+  private isSaving = false;
+  private pauseEndMs = Number.NEGATIVE_INFINITY;
+  private isCacheEmpty = false;
+  private stopped = false;
+
+  constructor(parts: IndexSaverParts) {
+    this.parts = parts;
+  }
+
+  tick(): void {
+    const { machine, backend, clock, paces } = this.parts;
+    const { cache } = backend;
+    if (cache === undefined || this.isSaving || this.stopped) return;
+    const { rowCount, savedRowCount, beginImage } = machine.indexSaving;
+    // An outdated index takes room, and has the names of deleted keys.
+    if (savedRowCount === 0 && !this.isCacheEmpty) cache.discard();
+    this.isCacheEmpty = savedRowCount === 0;
+    const isDue = rowCount >= paces.savedIndexRowsMin && rowCount - savedRowCount >= UNSAVED_SHARE * rowCount;
+    const image = isDue && machine.isSettled && clock.nowMs() >= this.pauseEndMs ? beginImage() : undefined;
+    if (image === undefined) return;
+    this.isSaving = true;
+    // After a failed commit the member stops.
+    machine.persist((error) => error ?? this.save(image, cache));
+  }
+
+  stop(): void {
+    this.stopped = true;
+  }
+
+  /** The backend has committed exactly the rows of the image. */
+  private save(image: IndexImage, cache: RowCache): void {
+    const { clock, paces } = this.parts;
+    let spentMs = 0;
+    const content = {
+      end: rowKey(image.revision + 1, 0),
+      rowCount: image.rowCount,
+      isWanted: () => !this.stopped && !image.isOutdated,
+      next: () => {
+        const startedMs = clock.nowMs();
+        const piece = image.next(4 * paces.sweepRowsATurn);
+        spentMs += clock.nowMs() - startedMs;
+        return piece;
+      },
+    };
+    cache.save(content, (isSaved) => {
+      if (isSaved) image.noteSaved();
+      this.isSaving = false;
+      this.isCacheEmpty = false;
+      this.pauseEndMs = clock.nowMs() + Math.max(spentMs, SAVE_MS_MIN) / TIME_SHARE;
+    });
+  }
+}
