@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	etcd "go.etcd.io/etcd/client/v3"
 )
@@ -23,6 +24,7 @@ const (
 	pageKeys            = 500
 	writesPerList       = 1000
 	writesPerCompaction = 5000
+	attemptsMax         = 10
 	// Spreads the writes over all objects. It is 1 more than writers, so each object has one writer.
 	stride = writers + 1
 )
@@ -79,7 +81,7 @@ func main() {
 				if count%writesPerCompaction == 0 {
 					running.Go(func() {
 						olderLists[count/writesPerCompaction].Wait()
-						must(server.Compact(ctx, first+count-writesPerCompaction+1))
+						compact(server, first+count-writesPerCompaction+1)
 					})
 				}
 			}
@@ -107,7 +109,7 @@ func fill(server *etcd.Client, objects int) {
 	for writer := range writers {
 		running.Go(func() {
 			for object := writer; object < objects; object += writers {
-				must(server.Put(ctx, keyOf(object), randomValue()))
+				must(patiently(func() (*etcd.PutResponse, error) { return server.Put(ctx, keyOf(object), randomValue()) }))
 			}
 		})
 	}
@@ -117,11 +119,38 @@ func fill(server *etcd.Client, objects int) {
 // update returns the new revision.
 func update(server *etcd.Client, key string, revision int64) int64 {
 	isCurrent := etcd.Compare(etcd.ModRevision(key), "=", revision)
-	answer := must(server.Txn(ctx).If(isCurrent).Then(etcd.OpPut(key, randomValue())).Else(etcd.OpGet(key)).Commit())
-	if !answer.Succeeded {
+	value := randomValue()
+	answer := must(patiently(func() (*etcd.TxnResponse, error) {
+		return server.Txn(ctx).If(isCurrent).Then(etcd.OpPut(key, value)).Else(etcd.OpGet(key)).Commit()
+	}))
+	if answer.Succeeded {
+		return answer.Header.Revision
+	}
+	// An attempt that timed out may have been applied.
+	found := answer.Responses[0].GetResponseRange().Kvs
+	if len(found) == 0 || string(found[0].Value) != value {
 		log.Fatalf("%s does not have revision %d", key, revision)
 	}
-	return answer.Header.Revision
+	return found[0].ModRevision
+}
+
+func compact(server *etcd.Client, revision int64) {
+	_, failure := patiently(func() (*etcd.CompactResponse, error) { return server.Compact(ctx, revision) })
+	// An attempt that timed out may have been applied.
+	if failure != nil && failure != rpctypes.ErrCompacted {
+		log.Fatal(failure)
+	}
+}
+
+// patiently repeats a request that the server has given up. A large etcd on a busy machine does that.
+func patiently[Answer any](request func() (Answer, error)) (answer Answer, failure error) {
+	for range attemptsMax {
+		answer, failure = request()
+		if failure == nil || !strings.HasPrefix(failure.Error(), rpctypes.ErrTimeout.Error()) {
+			break
+		}
+	}
+	return
 }
 
 // list returns the revision of each key, and the revision of the list.
