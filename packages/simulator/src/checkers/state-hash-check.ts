@@ -49,8 +49,10 @@ export class HashedMachine implements StateMachine {
     return this.machine.isSettled;
   }
 
+  /** Every third member sends files, as all do below cluster version 13. */
   get streams(): ImageStreams | undefined {
-    return this.machine.streams;
+    const { streams } = this.machine;
+    return streams && this.place % 3 === 0 ? { ...streams, areAgreed: () => false } : streams;
   }
 
   waitsForStore(go: () => void): boolean {
