@@ -1,7 +1,7 @@
 /** Derives from the rows of the keyspace what it keeps in memory. */
-import { type BackendReader, type RowCache, TABLE } from '../backend/backend.ts';
+import { type BackendReader, type Row, type RowCache, TABLE } from '../backend/backend.ts';
 import { SortedKeys } from '../order/sorting.ts';
-import { type LoadSteps, ROWS_A_STEP } from '../state/load-steps.ts';
+import { eachRow, type LoadSteps, ROWS_A_STEP } from '../state/load-steps.ts';
 import { readMeta } from '../state/meta-row.ts';
 import { TextMap } from '../state/text-map.ts';
 import {
@@ -31,8 +31,9 @@ export function* deriveKeyspace(rows: BackendReader, cache?: RowCache): LoadStep
     saved ?? {};
   const savedRowCount = saved?.rowCount ?? 0;
   let rowCount = savedRowCount;
-  const span = { from: saved && rowKey(saved.revision + 1, 0), to: rowKey(revision + 1, 0), borrowed: true };
-  for (const { key, value } of rows.scan(TABLE.revisions, span)) {
+  const span = { from: saved && rowKey(saved.revision + 1, 0), to: rowKey(revision + 1, 0) };
+  const add = ({ key, value }: Row): void => {
+    rowCount++;
     const place = placeOfRowKey(key);
     const row = decodeRow(place.revision, value);
     if (saved === undefined) builder.add(row, place.sub);
@@ -42,8 +43,10 @@ export function* deriveKeyspace(rows: BackendReader, cache?: RowCache): LoadStep
     const session = row.lock?.session ?? NO_SESSION;
     if (session !== NO_SESSION) sessionOfKey.set(row.key, session);
     else if (sessionOfKey.size > 0) sessionOfKey.delete(row.key);
-    if (builder.isFull) yield* builder.grow();
-    if (++rowCount % ROWS_A_STEP === 0) yield;
+  };
+  for (const _ of eachRow(rows, TABLE.revisions, add, span)) {
+    yield* builder.makeRoom();
+    yield;
   }
   const index = saved?.index ?? (yield* builder.finish());
   const keysOfLease = yield* keysByLease(leaseOfKey);

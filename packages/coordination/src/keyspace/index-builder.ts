@@ -2,7 +2,7 @@
  * Builds the index from the rows of a store. Rows come in the order of revisions, and to insert each into the tree would cost a search.
  * So a hash table finds the entry of a key, and the entries are sorted once at the end.
  */
-import type { LoadSteps } from '../state/load-steps.ts';
+import { type LoadSteps, ROWS_A_STEP } from '../state/load-steps.ts';
 import { TextMap } from '../state/text-map.ts';
 import type { Key } from '../state/values.ts';
 import { type CellAddress, Cells, NO_ADDRESS } from './cells.ts';
@@ -20,15 +20,10 @@ export class IndexBuilder {
   private readonly cells = new Cells();
   private readonly packed = new PackedKey();
   /** Each slot is a hash and an address. Their number is a power of two. */
-  private slots = new Uint32Array(2 * 1_024);
+  private slots = new Uint32Array(4 * ROWS_A_STEP);
   /** Entries that found no slot. */
   private readonly crowdedOut = new TextMap<Key, CellAddress>();
   private size = 0;
-
-  /** Whether `grow` is due. */
-  get isFull(): boolean {
-    return 4 * this.size >= this.slots.length;
-  }
 
   /** Adds a change that is later than all others. */
   add({ key, modRevision, version, createRevision }: RevisionRow, sub: number): void {
@@ -44,8 +39,10 @@ export class IndexBuilder {
     entry.setLastChange(modRevision, sub, version, createRevision);
   }
 
-  *grow(): LoadSteps {
+  /** For the rows of the next step. */
+  *makeRoom(): LoadSteps {
     const { slots } = this;
+    if (4 * (this.size + ROWS_A_STEP) <= slots.length) return;
     this.slots = new Uint32Array(2 * slots.length);
     yield* eachSlot(slots, (hash, address) => this.enter(hash, address));
   }

@@ -18,7 +18,7 @@ function assertSameIndex(names: readonly string[]): void {
   for (const [at, name] of names.entries()) {
     const version = at % 3;
     builder.add({ ...tombstone(key(name), revision(2 + at)), version, createRevision: revision(version) }, 7);
-    if (builder.isFull) atOnce(builder.grow());
+    atOnce(builder.makeRoom());
     expected.change(key(name), 2 + at, 7, version, version);
   }
   const built = atOnce(builder.finish());
@@ -71,7 +71,7 @@ test('keys that were chosen for one slot of the hash table', () => {
   const names: string[] = [];
   for (let at = 0; names.length < 600; at++) {
     packed.set(key(`k${at}`));
-    if (packed.hash % 1_024 === 0) names.push(`k${at}`);
+    if (packed.hash % 4_096 === 0) names.push(`k${at}`);
   }
   assertSameIndex([...names, ...names]);
 });

@@ -13,12 +13,12 @@ import { join } from 'node:path';
 import { MalformedBytes } from '@synod/consensus';
 import { type BackendReader, type Row, TABLE } from '@synod/coordination';
 import type { CacheContent, RowCache } from '@synod/coordination/backend/backend.ts';
-import { atOnce, type LoadSteps, ROWS_A_STEP } from '@synod/coordination/state/load-steps.ts';
+import { atOnce, eachRow, type LoadSteps } from '@synod/coordination/state/load-steps.ts';
 import { crc32 } from '@synod/runtime/checksums/fast-crc.ts';
 import { SPARE_TIME } from '@synod/runtime/time/spare-time.ts';
 import { MIB } from '@synod/runtime/volume/limits.ts';
 import { floorOf, spaceNow } from '@synod/runtime/volume/volume-space.ts';
-import type { LmdbEnvironment } from './lmdb-environment.ts';
+import { type LmdbEnvironment, prefixed } from './lmdb-environment.ts';
 import { bytesAt } from './store-pages.ts';
 import { rowSum, SUM_TABLE } from './store-sum.ts';
 
@@ -143,18 +143,19 @@ function* nameOf(
   const [total] = rows.scan(SUM_TABLE, { to: Uint8Array.of(0xff) });
   const [last] = rows.scan(TABLE.revisions, { to: end, reverse: true, limit: 1 });
   if (total === undefined || last === undefined) return undefined;
-  const sumOf = (table: number, { key, value }: Row): number => rowSum(Uint8Array.of(table, ...key), value);
+  const sumOf = (table: number, { key, value }: Row): number => rowSum(prefixed(table, key), value);
   let sum = Buffer.from(total.value).readUInt32LE();
   let count = 0;
-  for (let table = 0; table < SUM_TABLE; table++)
-    for (const row of rows.scan(table, {
-      from: table === TABLE.revisions ? end : undefined,
-      borrowed: true,
-    })) {
+  for (let table = 0; table < SUM_TABLE; table++) {
+    const subtract = (row: Row): void => {
       sum = (sum - sumOf(table, row)) >>> 0;
-      if (++count > ROWS_A_STEP + OTHER_ROWS_SHARE * rowCount) return undefined;
-      if (count % ROWS_A_STEP === 0) yield;
+      count++;
+    };
+    for (const _ of eachRow(rows, table, subtract, table === TABLE.revisions ? { from: end } : {})) {
+      if (count > OTHER_ROWS_SHARE * rowCount) return undefined;
+      yield;
     }
+  }
   const name = Buffer.concat([Buffer.alloc(NAME.end), end]);
   name.writeUInt32LE(sum, NAME.sum);
   name.writeUInt32LE(sumOf(TABLE.revisions, last), NAME.lastRow);

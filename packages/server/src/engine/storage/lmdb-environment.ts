@@ -522,7 +522,7 @@ function borrowedKey(table: Table, key: string): Uint8Array {
   return bytes;
 }
 
-function prefixed(table: Table, key: Uint8Array): Uint8Array {
+export function prefixed(table: Table, key: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(key.length + 1);
   bytes[0] = table;
   bytes.set(key, 1);
