@@ -1,7 +1,14 @@
 /** The parts of the state that are in memory and grow with users' data: how to fill each, and what its readers see. */
 import assert from 'node:assert/strict';
 import type { StateRestore } from '@synod/consensus';
-import { type Command, type CoordinationMachine, catalogueModule } from '@synod/coordination';
+import {
+  type Command,
+  type CoordinationMachine,
+  catalogueModule,
+  key,
+  leaseId,
+  putCommand,
+} from '@synod/coordination';
 import { accessKeysModule } from '../../src/access-keys/access-keys-module.ts';
 import { authModule } from '../../src/auth/auth-module.ts';
 import { assertQueueInvariants } from '../../src/queues/invariants.ts';
@@ -12,6 +19,7 @@ import type { ZnodeOperation } from '../../src/tree/tree-commands.ts';
 import { treeModule } from '../../src/tree/tree-module.ts';
 import { zkSessionId } from '../../src/tree/znode.ts';
 import { setCheck, setNode, setService } from '../consul/catalogue/catalogue-facts.ts';
+import { EVERYTHING } from '../keys/keyspace/everything.ts';
 import { MESSAGE, SETTINGS } from '../queues/queue-machine.ts';
 import { bytes, create } from '../zookeeper/tree-client.ts';
 import { MachineUnderTest } from './machine-under-test.ts';
@@ -26,6 +34,18 @@ const LOTS = [1, 2, 3];
 const DEFINITION = 'x'.repeat(100);
 
 export const GROWING_STATES = {
+  keys: {
+    *add(names, lot) {
+      const lease = leaseId(`${lot}`.padStart(16, '0'));
+      yield { module: 'leases', kind: 'grant', id: lease, ttlSeconds: 10 };
+      for (const [at, name] of names.entries())
+        yield putCommand(key(name), bytes(name), at % 2 === 0 ? { lease } : {});
+    },
+    seen: (machine) => [
+      machine.range(EVERYTHING),
+      machine.leases().map((lease) => [lease, machine.leaseKeys(lease.id)]),
+    ],
+  },
   znodes: {
     *add(names, lot, machine) {
       const own = { module: 'tree', session: zkSessionId(`${lot}`.padStart(16, '0')) } as const;

@@ -4,7 +4,13 @@ import { GROWING_STATES, GrowingMachine } from '../../../coordination/test/machi
 import type { CostRow } from '../row.ts';
 
 /** Enough to fill a step. Queues and topics have no row, because their number has a limit. */
-const SIZES = { znodes: 1_000, messages: 8_000, 'Consul services': 1_000, users: 2_000 } as const;
+const SIZES = {
+  keys: 2_000,
+  znodes: 1_000,
+  messages: 8_000,
+  'Consul services': 1_000,
+  users: 2_000,
+} as const;
 
 export const ROWS: readonly CostRow[] = Object.entries(SIZES).map(([of, n]) => ({
   name: 'snapshot: the longest turn of its load',
