@@ -5,7 +5,7 @@ import type { CostRow } from '../row.ts';
 
 /** Enough to fill a step. Queues and topics have no row, because their number has a limit. */
 const SIZES = {
-  keys: 2_000,
+  keys: 5_000,
   znodes: 1_000,
   messages: 8_000,
   'Consul services': 1_000,

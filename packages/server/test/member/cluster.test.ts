@@ -197,9 +197,10 @@ for (const protocol of PROTOCOLS) {
         [],
         'the leader led all the time',
       );
-      const snapshots = join(behind!.config.dataDirectory, 'snapshot');
-      const leftover = readdirSync(snapshots).filter((name) => !name.endsWith('.snap'));
-      assert.deepEqual(leftover, [], 'no partial files are left');
+      const leftover = readdirSync(behind!.config.dataDirectory).filter((name) =>
+        /^snapshot|(arriving|received.*)\.lmdb$/.test(name),
+      );
+      assert.deepEqual(leftover, [], 'no other copy is left');
     },
   );
 }
