@@ -1,11 +1,12 @@
 /** Keeps free the disk that a member needs to go on. What it stores for lagging members gives way. */
 import type { AnyStateMachine, Disk, DiskError } from '../core/ports.ts';
 import type { Journal } from '../journal/journal.ts';
-import { SNAPSHOT_HARMLESS_SHARE } from './limits.ts';
+import { SNAPSHOT_HARMLESS_SHARE, SNAPSHOT_WINDOW_BYTES, STREAM_FLOOR_FACTOR } from './limits.ts';
 
 interface DiskRoomParts {
   readonly disk: Pick<Disk, 'freeBytes'>;
   readonly machine: Pick<AnyStateMachine, 'persistBytes'>;
+  readonly floorBytes?: (() => number) | undefined;
 }
 
 export class DiskRoom {
@@ -36,11 +37,44 @@ export class DiskRoom {
 
   /** Why a snapshot's file may not have `sizeBytes`, or undefined. `unwrittenBytes` of them are not on the disk yet. */
   refusal(path: string, sizeBytes: number, unwrittenBytes = 0): DiskError | undefined {
+    return this.refusalAbove(0, path, sizeBytes, unwrittenBytes);
+  }
+
+  /** For what the sender's store has grown by during a stream. The store keeps that size, so it must stay well above the floor. */
+  refusalOfGrowth(heldBytes: number): DiskError | undefined {
+    if (heldBytes <= SNAPSHOT_WINDOW_BYTES) return undefined;
+    const neededBytes = Math.max(STREAM_FLOOR_FACTOR * this.floorBytes, this.journal.growthBytes);
+    if (this.freeBytes >= neededBytes) return undefined;
+    const detail = `the store has grown by ${mebibytes(heldBytes)} during the transfer, and less than ${mebibytes(neededBytes)} are free`;
+    return { kind: 'full', path: 'the state', detail };
+  }
+
+  /** For an arriving store. A small one may take a part of the floor, because its group is of no use without it. */
+  refusalOfArrival(sizeBytes: number): DiskError | undefined {
+    const unwrittenBytes = Math.min(sizeBytes, SNAPSHOT_WINDOW_BYTES);
+    return this.refusalAbove(
+      Math.min(this.floorBytes, sizeBytes),
+      'the snapshot from another member',
+      sizeBytes,
+      unwrittenBytes,
+    );
+  }
+
+  private refusalAbove(
+    keptBytes: number,
+    path: string,
+    sizeBytes: number,
+    unwrittenBytes = 0,
+  ): DiskError | undefined {
     const leftBytes = this.freeBytes - unwrittenBytes;
-    const neededBytes = this.journal.growthBytes + this.reservedBytes;
+    const neededBytes = Math.max(keptBytes, this.journal.growthBytes + this.reservedBytes);
     if (sizeBytes <= leftBytes * SNAPSHOT_HARMLESS_SHARE || leftBytes >= neededBytes) return undefined;
     const detail = `at ${mebibytes(sizeBytes)}, it leaves less than the ${mebibytes(neededBytes)} that the journal and the state need`;
     return { kind: 'full', path, detail };
+  }
+
+  private get floorBytes(): number {
+    return this.parts.floorBytes?.() ?? 0;
   }
 
   private get freeBytes(): number {

@@ -84,6 +84,9 @@ export const SNAPSHOT_PAUSE_ELECTION_TIMEOUTS_MAX = 32;
 /** A stream gives way to a file when the sender's store has grown by more than was sent, and by this much. */
 export const STREAM_HELD_BYTES_MAX = 256 * 1024 * 1024;
 
+/** A stream that makes the sender's store grow ends when the free disk is below so many times the owner's floor. */
+export const STREAM_FLOOR_FACTOR = 1.5;
+
 /** A snapshot's file up to this share of the free space fits on any disk. Refusing it would hardly help the journal. */
 export const SNAPSHOT_HARMLESS_SHARE = 1 / 16;
 

@@ -67,6 +67,8 @@ export interface ReplicaOptions {
   readonly mayGiveState?: () => boolean;
   /** Whether the disk has room for a snapshot file. A member that needs one waits until it has. Default: true. */
   readonly hasRoomForSnapshot?: () => boolean;
+  /** The free disk below which the owner takes no more writes. Default: 0. */
+  readonly floorBytes?: () => number;
   /** Whether a restore may prepare the new state beside the old one. If not, it holds the thread. Default: true. */
   readonly mayHoldTwoStates?: () => boolean;
   /** A timer of much less than a tick. With it, a busy leader sends in batches to followers that its quorum does not need. */

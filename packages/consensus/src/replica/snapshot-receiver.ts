@@ -61,7 +61,7 @@ export interface SnapshotReceiverPorts {
   appliedIndex(): number;
   readonly partialImages?: PartialImages | undefined;
   readonly streams?: ImageStreams | undefined;
-  readonly room: Pick<DiskRoom, 'refusal'>;
+  readonly room: Pick<DiskRoom, 'refusalOfArrival'>;
   /** The file is durable under its final name. Passes the message that came with it to the core. */
   install(from: MemberId, message: Uint8Array): void;
   /** Whether this member lost its state and can use one that reaches `index`. */
@@ -109,12 +109,7 @@ export class SnapshotReceiver {
   /** Gives up a stream whose sender is gone. No other member can continue it, and it takes room. */
   tick(electionTimeoutTicks: number): void {
     const { arrival } = this;
-    if (
-      !(arrival?.sink instanceof StoreSink) ||
-      arrival.stage !== 'receiving' ||
-      arrival.taken > arrival.written
-    )
-      return;
+    if (arrival?.stage !== 'receiving' || arrival.sink.isPatient || arrival.taken > arrival.written) return;
     if (++arrival.idleTicks > SNAPSHOT_KEPT_ELECTION_TIMEOUTS * electionTimeoutTicks)
       arrival.sink.discard(() => this.refuse(arrival));
   }

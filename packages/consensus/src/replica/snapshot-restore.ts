@@ -17,7 +17,7 @@ export interface RestorePorts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly group: GroupNumber;
-  /** False: the machine replaces its state in one turn, and need not hold both states in memory. Default: true. */
+  /** Asked before each step. False: the machine replaces its state in one turn, and need not hold both states in memory. Default: true. */
   readonly mayHoldTwoStates?: (() => boolean) | undefined;
 }
 
@@ -63,9 +63,8 @@ export function restoreSnapshot(
     }
   };
   const later = (step: () => void): void => clock.defer(() => image && attempt(step));
-  const prepares = ports.mayHoldTwoStates?.() ?? true;
   const end = (): void => {
-    if (prepares && image?.prepare?.() === true) {
+    if (ports.mayHoldTwoStates?.() !== false && image?.prepare?.() === true) {
       later(end);
       return;
     }

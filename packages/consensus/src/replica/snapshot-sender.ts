@@ -274,7 +274,7 @@ export class SnapshotSender {
     const { file } = transfer;
     if (file?.stream === undefined) return;
     const { heldBytes, readBytes } = file.stream;
-    const error = this.ports.room.refusal('what the store keeps for a snapshot', heldBytes);
+    const error = this.ports.room.refusalOfGrowth(heldBytes);
     if (error !== undefined) this.giveUp(file, { kind: 'disk', error });
     else if (heldBytes > Math.max(readBytes, STREAM_HELD_BYTES_MAX)) {
       this.prefersFiles = true;
@@ -287,7 +287,7 @@ export class SnapshotSender {
     this.pauseTicks = timeouts * this.ports.patience.electionTimeoutTicks;
     if (this.file === file) this.file = undefined;
     this.failTransfersOf(file);
-    this.ports.gaveUp(failure, file?.meta.index);
+    this.ports.gaveUp(failure, file?.stream === undefined ? file?.meta.index : undefined);
   }
 
   /** Also fails those that wait for a file. */

@@ -14,6 +14,8 @@ import {
 
 /** After `failed` or `discard`, a sink calls nothing back. */
 export interface SnapshotSink {
+  /** Whether its sender may be silent for long, while it makes the snapshot. */
+  readonly isPatient: boolean;
   open(done: () => void): void;
   /** Takes the bytes in order. */
   write(offset: number, bytes: Uint8Array, done: () => void): void;
@@ -34,6 +36,7 @@ export interface SinkPorts {
 }
 
 export class FileSink implements SnapshotSink {
+  readonly isPatient = true;
   private readonly ports: SinkPorts & { readonly fits: (firstPiece: Uint8Array) => boolean };
   private readonly path: string;
   private syncedBytes = 0;
@@ -99,9 +102,10 @@ interface WaitingChunk {
 }
 
 export class StoreSink implements SnapshotSink {
+  readonly isPatient = false;
   private readonly ports: SinkPorts & {
     readonly streams: ImageStreams | undefined;
-    readonly room: Pick<DiskRoom, 'refusal'>;
+    readonly room: Pick<DiskRoom, 'refusalOfArrival'>;
   };
   /** Undefined before it is open, and once it has ended. */
   private arrival: ImageArrival | undefined;
@@ -152,7 +156,7 @@ export class StoreSink implements SnapshotSink {
     const { arrival, waiting } = this;
     if (arrival === undefined || arrival.waits(this.turn)) return;
     const first = waiting[0]!.offset;
-    const error = this.ports.room.refusal('the snapshot from another member', first);
+    const error = this.ports.room.refusalOfArrival(first);
     if (error !== undefined) {
       this.fail({ kind: 'disk', error });
       return;

@@ -51,7 +51,7 @@ class ReceiverBench {
   readonly ended: ReceptionFacts[] = [];
   readonly answers: { to: MemberId; message: SnapshotMessage }[] = [];
   readonly receiver = new SnapshotReceiver({
-    room: { refusal: () => undefined },
+    room: { refusalOfArrival: () => undefined },
     disk: this.disk,
     clock: { nowMs: () => this.nowMs, defer: (job) => job() },
     group: GROUP_ZERO,

@@ -1,6 +1,7 @@
 /** Snapshots of a machine with streams, on either protocol: no file at either end, losses, restarts and power cuts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { DiskRoom } from '../../src/replica/disk-room.ts';
 import {
   SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS,
   SNAPSHOT_KEPT_ELECTION_TIMEOUTS,
@@ -27,6 +28,23 @@ function loseChunks(cluster: Cluster, isLost: (offset: number) => boolean): numb
   };
   return offsets;
 }
+
+test('neither end of a stream takes a disk to its floor', () => {
+  const MIB = 2 ** 20;
+  const roomWith = (freeMiB: number) =>
+    new DiskRoom(
+      { disk: { freeBytes: () => freeMiB * MIB }, machine: {}, floorBytes: () => 100 * MIB },
+      { growthBytes: 2 * MIB },
+    );
+  const isRefused = (free: number, size: number) => [
+    roomWith(free).refusalOfGrowth(size * MIB) !== undefined,
+    roomWith(free).refusalOfArrival(size * MIB) !== undefined,
+  ];
+  assert.deepEqual(isRefused(150, 500), [false, false]);
+  assert.deepEqual(isRefused(149, 500), [true, false]);
+  assert.deepEqual(isRefused(103, 500), [true, true]);
+  assert.deepEqual(isRefused(20, 4), [false, false], 'a small snapshot passes below the floor');
+});
 
 for (const protocol of ['raft', 'paxos'] as const) {
   test(`${protocol}: neither end writes a file, and nothing is left afterwards`, (t) => {

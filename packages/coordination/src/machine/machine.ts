@@ -68,7 +68,7 @@ import type { AuthFacts, Machine, MachineObserver, MachineOutputs, StoreBacklog 
 import { OpenedModules } from './opened-modules.ts';
 import { Origins } from './origins.ts';
 import { SHIPPED_MODULES, type StateModules } from './registry.ts';
-import { type RestoredMachine, restoreOf, streamsOf } from './restores.ts';
+import { type RestoredMachine, restoreOf, streamsInto } from './restores.ts';
 
 export interface MachineOptions {
   readonly backend: Backend;
@@ -161,7 +161,7 @@ export class CoordinationMachine implements Machine {
       },
       switchTo: (...words) => this.switchTo(...words),
     };
-    this.streams = backend.received && streamsOf(this.restored, backend.received);
+    this.streams = backend.received && streamsInto(this.restored, backend.received);
     this.load();
     this.durable = this.applied;
   }

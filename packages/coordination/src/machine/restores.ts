@@ -40,7 +40,7 @@ export function restoreOf(
   };
 }
 
-export function streamsOf(machine: RestoredMachine, stores: ReceivedStores): ImageStreams {
+export function streamsInto(machine: RestoredMachine, stores: ReceivedStores): ImageStreams {
   return {
     areAgreed: () => machine.takesStreams(),
     receive(index) {

@@ -24,7 +24,7 @@ export class IndexSaver {
   private readonly parts: IndexSaverParts;
   private isSaving = false;
   private pauseEndMs = Number.NEGATIVE_INFINITY;
-  private isCacheEmpty = false;
+  private hasDiscarded = false;
   private stopped = false;
 
   constructor(parts: IndexSaverParts) {
@@ -37,14 +37,16 @@ export class IndexSaver {
     if (cache === undefined || this.isSaving || this.stopped) return;
     const { rowCount, savedRowCount, beginImage } = machine.indexSaving;
     // An outdated index takes room, and has the names of deleted keys.
-    if (savedRowCount === 0 && !this.isCacheEmpty) cache.discard();
-    this.isCacheEmpty = savedRowCount === 0;
+    if (savedRowCount === 0 && !this.hasDiscarded) cache.discard();
+    this.hasDiscarded = savedRowCount === 0;
     const isDue = rowCount >= paces.savedIndexRowsMin && rowCount - savedRowCount >= UNSAVED_SHARE * rowCount;
     const image = isDue && machine.isSettled && clock.nowMs() >= this.pauseEndMs ? beginImage() : undefined;
     if (image === undefined) return;
     this.isSaving = true;
     // After a failed commit the member stops.
-    machine.persist((error) => error ?? this.save(image, cache));
+    machine.persist((error) => {
+      if (error === undefined) this.save(image, cache);
+    });
   }
 
   stop(): void {
@@ -69,7 +71,7 @@ export class IndexSaver {
     cache.save(content, (isSaved) => {
       if (isSaved) image.noteSaved();
       this.isSaving = false;
-      this.isCacheEmpty = false;
+      this.hasDiscarded = false;
       this.pauseEndMs = clock.nowMs() + Math.max(spentMs, SAVE_MS_MIN) / TIME_SHARE;
     });
   }

@@ -20,6 +20,12 @@ export function fitsSnapshot(directory: string, stateBytes: number): boolean {
   return stateBytes <= ofSpace(directory, ({ freeBytes }) => freeBytes / 2);
 }
 
+/** As `floorOf`. 0 for a directory that cannot be measured. */
+export function floorIn(directory: string, given: number | undefined): number {
+  const bytes = ofSpace(directory, (space) => floorOf(space, given));
+  return Number.isFinite(bytes) ? bytes : 0;
+}
+
 /** A directory that cannot be measured sets no limit. The next write reports its fault. */
 function ofSpace(directory: string, limit: (space: VolumeSpace) => number): number {
   try {

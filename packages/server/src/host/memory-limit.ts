@@ -9,6 +9,9 @@ export const LOG_MEMORY_SHARE = 1 / 16;
 /** The same while a member that lags needs the log. */
 export const LAGGARD_MEMORY_SHARE = 1 / 4;
 
+/** Above this share, a restore drops the old state before it loads the new one. The rest is for garbage that is collected late. */
+export const TWO_STATES_MEMORY_SHARE = 3 / 5;
+
 /** A group applies no entries while its unwritten rows have this share of the limit. With their copies they take three times as much. */
 export const UNWRITTEN_MEMORY_SHARE = 1 / 16;
 

@@ -61,7 +61,10 @@ export function groupSurroundings(parts: GroupHostParts): GroupSurroundings {
     reaches: (member) => member === settings.id || isLinked(member),
     openReplica: (request) => openGroupReplica(parts, request),
     openBackend: (directory) =>
-      openBackend({ directory, acceptsWrongRows: config.forceNewCluster }, (warning) => log.warn(warning)),
+      openBackend(
+        { directory, floorBytes: config.diskFloorBytes, acceptsWrongRows: config.forceNewCluster },
+        (warning) => log.warn(warning),
+      ),
     reportReplica: (to, onFatal) =>
       replicaObserver(to, { ...react, onFatal, onSynced: () => {}, onSnapshot: () => {} }).observe,
     reportMember(group, to, onFatal) {

@@ -31,11 +31,16 @@ import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
 import { feedAddressOf, type PeerBook } from '@synod/runtime/start/peer-book.ts';
 import { findLostEnd } from '@synod/runtime/storage/journal-end.ts';
 import { CLOCK } from '@synod/runtime/time/runtime.ts';
-import { fitsSnapshot, logBytesMaxIn, segmentBytesIn } from '@synod/runtime/volume/log-sizes.ts';
-import { fitsTwice } from '../base/runtime/memory-use.ts';
+import { fitsSnapshot, floorIn, logBytesMaxIn, segmentBytesIn } from '@synod/runtime/volume/log-sizes.ts';
+import { memoryShare } from '../base/runtime/memory-use.ts';
 import type { GroupReplicaRequest } from '../engine/groups/group-surroundings.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import { LAGGARD_MEMORY_SHARE, LOG_MEMORY_SHARE, memoryLimitOf } from '../host/memory-limit.ts';
+import {
+  LAGGARD_MEMORY_SHARE,
+  LOG_MEMORY_SHARE,
+  memoryLimitOf,
+  TWO_STATES_MEMORY_SHARE,
+} from '../host/memory-limit.ts';
 import type { MemberTuning } from './running-member.ts';
 
 /** What all replicas of a member have in common. */
@@ -76,6 +81,7 @@ export function openMemberReplica(parts: MemberReplicaParts): Promise<OpenedRepl
     observer: { observe },
     awaitsState,
     hasRoomForSnapshot: () => fitsSnapshot(config.dataDirectory, parts.stateBytes()),
+    floorBytes: () => floorIn(config.dataDirectory, config.diskFloorBytes),
     mayGiveState: () => !isNamedCorrupt(machine, identity.memberId),
   };
   return open(parts, request);
@@ -101,7 +107,8 @@ function open(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<Opened
     openReplica(
       {
         thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
-        mayHoldTwoStates: () => request.machine.appliedIndex === 0 || fitsTwice(memoryLimitOf(config)),
+        mayHoldTwoStates: () =>
+          request.machine.appliedIndex === 0 || memoryShare(memoryLimitOf(config)) <= TWO_STATES_MEMORY_SHARE,
         ...request,
         ...journalOptions(owner, request),
         electionTimeoutTicks: electionTicks,

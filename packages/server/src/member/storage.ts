@@ -35,7 +35,7 @@ export interface StorageObserver
 
 /** @param directories are released with the storage, or if it cannot be opened @throws StartFailure */
 export function openStorage(
-  place: JournalPlace & { readonly forceNewCluster?: boolean },
+  place: JournalPlace & { readonly forceNewCluster?: boolean; readonly diskFloorBytes?: number | undefined },
   { journalTimed, ...told }: StorageObserver,
   directories: TakenDirectories = takeDirectories(place),
 ): MemberStorage {
@@ -54,7 +54,12 @@ export function openStorage(
       if (path.startsWith(`${JOURNAL_DIRECTORY}/`)) journalTimed?.(writeMs, syncMs);
     });
     const backend = openBackend(
-      { directory: dataDirectory, acceptsWrongRows: place.forceNewCluster === true, ...told },
+      {
+        directory: dataDirectory,
+        floorBytes: place.diskFloorBytes,
+        acceptsWrongRows: place.forceNewCluster === true,
+        ...told,
+      },
       (warning) => warnings.push(warning),
     );
     return {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type Mock, type TestContext, test } from 'node:test';
 import { memberId } from '@synod/consensus';
@@ -133,29 +133,29 @@ for (const protocol of PROTOCOLS)
 
     test('D14 a group that cannot make a snapshot goes on, and sends it later', LIMIT, async (t) => {
       const { cluster, hostOf, open } = await started(t, { protocol });
-      const [a, b, c] = cluster.members as [TestMember, TestMember, TestMember];
+      const [a, , c] = cluster.members as [TestMember, TestMember, TestMember];
       const [atA, atB] = await Promise.all(cluster.members.map(open));
       assert.equal(await add(atA!, 7), 7);
       await cluster.stop(c);
       assert.equal(await rebuild({ dataDir: c.config.dataDirectory, group: 'counter', yes: true }), 0);
-      const directories = [a, b].map(({ config }) => join(config.dataDirectory, 'groups/counter/snapshot'));
-      for (const path of directories) {
-        rmSync(path, { recursive: true, force: true });
-        writeFileSync(path, 'no directory');
-      }
+      const captures = [atA!, atB!].map(({ machine }) =>
+        t.mock.method(machine, 'capture', () => ({
+          next: () => {
+            throw new Error('unreadable');
+          },
+          close() {},
+        })),
+      );
       await cluster.start(c);
       const atC = open(c);
       await until(async () => {
         const { findings } = await hostOf(a).health.judge({ without: [] });
         return findings.some(({ problem }) =>
-          /cannot make a snapshot of group counter.*Check the disk/.test(problem),
+          /cannot make a snapshot of group counter.*unreadable/.test(problem),
         );
       });
       assert.deepEqual([await add(atA!, 1), await add(atB!, 1)], [8, 9]);
-      for (const path of directories) {
-        rmSync(path);
-        mkdirSync(path);
-      }
+      for (const { mock } of captures) mock.restore();
       const { machine } = await atC;
       await until(() => machine.state(counterModule).value === 9);
     });

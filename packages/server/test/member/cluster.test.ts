@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
 import { RecordedEvents } from '@synod/network/test/recorded-events.ts';
@@ -198,7 +197,7 @@ for (const protocol of PROTOCOLS) {
         'the leader led all the time',
       );
       const leftover = readdirSync(behind!.config.dataDirectory).filter((name) =>
-        /^snapshot|(arriving|received.*)\.lmdb$/.test(name),
+        /snapshot|arriving|received/.test(name),
       );
       assert.deepEqual(leftover, [], 'no other copy is left');
     },

@@ -247,8 +247,6 @@ for (const protocol of PROTOCOLS)
     const to = `{To="${lost.config.memberId}"}`;
     const sent = await untilMetrics(sender, (read) => read(`etcd_network_snapshot_send_success${to}`) > 0);
     assert.equal(sent(`etcd_network_snapshot_send_total_duration_seconds_count${to}`), 1);
-    assert.equal(sent('etcd_debugging_snap_save_total_duration_seconds_count'), 1);
-    assert.equal(sent('etcd_debugging_snap_save_marshalling_duration_seconds_count'), 1);
-    assert.equal(sent('etcd_snap_fsync_duration_seconds_count'), 1);
+    assert.equal(sent('etcd_debugging_snap_save_total_duration_seconds_count'), 0, 'no file was written');
     assert.equal(sent(`etcd_network_snapshot_send_inflights_total${to}`), 0);
   });

@@ -35,10 +35,10 @@ export async function memoryUse(): Promise<MemoryUse> {
   };
 }
 
-/** Whether all that this process and its main heap hold now could be there twice, with a fifth to spare. */
-export function fitsTwice(limitBytes: number): boolean {
+/** The larger of two shares: what this process takes of the limit, and how full its main heap is. */
+export function memoryShare(limitBytes: number): number {
   const heap = getHeapStatistics();
-  return Math.max(privateBytes() / limitBytes, heap.used_heap_size / heap.heap_size_limit) <= 2 / 5;
+  return Math.max(privateBytes() / limitBytes, heap.used_heap_size / heap.heap_size_limit);
 }
 
 async function heapOf(thread: Worker): Promise<HeapInfo> {

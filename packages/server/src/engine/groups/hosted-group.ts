@@ -124,6 +124,7 @@ export class HostedGroup {
       ...options,
       machine: guardedMachine(machine, (work) => this.guard(work)),
       hasRoomForSnapshot: () => fitsSnapshot(this.directory, stateBytes?.() ?? 0),
+      floorBytes: () => around.disk.figures(name).floorBytes,
       group,
       founders: record.founders,
       knownLife: record.hosts.find((host) => host.member === member)?.life,

@@ -31,8 +31,14 @@ const BYTES_A_SYNC = 2 * MIB;
 /** To check the name, all other rows are read. If they are more than this share of the named ones, the file saves too little. */
 const OTHER_ROWS_SHARE = 1 / 2;
 
+export interface CacheFileOptions {
+  readonly directory: string;
+  /** `--min-free-bytes`. */
+  readonly floorBytes?: number | undefined;
+}
+
 export class CacheFile implements RowCache {
-  private readonly directory: string;
+  private readonly options: CacheFileOptions;
   private readonly path: string;
   private readonly partPath: string;
   private readonly environment: () => LmdbEnvironment;
@@ -40,9 +46,9 @@ export class CacheFile implements RowCache {
   private work: Promise<unknown>;
   private closed = false;
 
-  constructor(directory: string, environment: () => LmdbEnvironment) {
-    this.directory = directory;
-    this.path = join(directory, CACHE_FILE);
+  constructor(options: CacheFileOptions, environment: () => LmdbEnvironment) {
+    this.options = options;
+    this.path = join(options.directory, CACHE_FILE);
     this.partPath = `${this.path}.part`;
     this.environment = environment;
     this.work = remove(this.partPath);
@@ -130,8 +136,8 @@ export class CacheFile implements RowCache {
 
   /** The file must not bring a disk to its floor, where writes stop. */
   private hasRoom(): boolean {
-    const space = spaceNow(this.directory);
-    return space.freeBytes > 2 * floorOf(space, undefined);
+    const space = spaceNow(this.options.directory);
+    return space.freeBytes > floorOf(space, this.options.floorBytes) + floorOf(space, undefined);
   }
 }
 

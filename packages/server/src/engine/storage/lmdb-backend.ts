@@ -50,6 +50,8 @@ export interface DefragmentationFacts {
 export interface LmdbBackendOptions {
   /** Absolute. Must exist. */
   readonly directory: string;
+  /** `--min-free-bytes`. */
+  readonly floorBytes?: number | undefined;
   /** The operator has no better copy, so rows that do not match their checksum get a new one. */
   readonly acceptsWrongRows?: boolean;
   /** Called with the duration of each commit. */
@@ -110,7 +112,7 @@ export class LmdbBackend implements Backend {
     tidy(options.directory);
     this.received = new LmdbReceivedStores(options.directory, (...store) => this.replaceBy(...store));
     this.environment = new LmdbEnvironment(join(options.directory, STATE_FILE));
-    this.cache = new CacheFile(options.directory, () => this.environment);
+    this.cache = new CacheFile(options, () => this.environment);
     if (!options.acceptsWrongRows) return;
     this.environment.acceptRows();
     // The file trusts the checksum that the rows no longer have.

@@ -54,6 +54,8 @@ export class LmdbReceivedStores implements ReceivedStores {
         renameSync(path, this.pathOf(index));
         isArriving = false;
         this.kept.set(index, environment);
+        // Its table of readers has kept the old name.
+        removeEnvironment(path);
       }
       syncDirectory(this.directory, (error) => done(error && toDiskError(path, error)));
     };
