@@ -1,6 +1,6 @@
 /** Snapshots of a machine with streams, on either protocol: no file at either end, losses, restarts and power cuts. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { DiskRoom } from '../../src/replica/disk-room.ts';
 import {
   SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS,
@@ -14,7 +14,15 @@ import { type Cluster, ELECTION_TIMEOUT_TICKS } from './cluster-harness.ts';
 import { assertSameState, kinds, laggingCluster, run } from './lagging-cluster.ts';
 import { ToyMachine } from './toy-machine.ts';
 
-ToyMachine.hasStreams = true;
+function withStreams(title: string, body: (t: TestContext) => void): void {
+  test(title, (t) => {
+    ToyMachine.hasStreams = true;
+    t.after(() => {
+      ToyMachine.hasStreams = false;
+    });
+    body(t);
+  });
+}
 
 /** The state then has 5 MB, which is more than a window. */
 const LARGE = 'x'.repeat(55_000);
@@ -47,7 +55,7 @@ test('neither end of a stream takes a disk to its floor', () => {
 });
 
 for (const protocol of ['raft', 'paxos'] as const) {
-  test(`${protocol}: neither end writes a file, and nothing is left afterwards`, (t) => {
+  withStreams(`${protocol}: neither end writes a file, and nothing is left afterwards`, (t) => {
     const { cluster, leader, laggard } = laggingCluster(protocol, LARGE);
     const creations = [leader, laggard].map(({ disk }) => t.mock.method(disk, 'create'));
     cluster.start(laggard);
@@ -59,7 +67,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assert.deepEqual([restores, kept.size, arrivals, leader.machine.openImages], [1, 0, 0, 0]);
   });
 
-  test(`${protocol}: a stream that loses messages of every kind goes on where it stopped`, () => {
+  withStreams(`${protocol}: a stream that loses messages of every kind goes on where it stopped`, () => {
     const { cluster, leader, laggard } = laggingCluster(protocol, 'x'.repeat(500));
     cluster.loses = (_from, _to, lane) => lane === 'snapshot' && cluster.random() < 0.15;
     cluster.start(laggard);
@@ -68,19 +76,22 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assert.equal(kinds(leader).filter((kind) => kind === 'snapshotSent').length, 1);
   });
 
-  test(`${protocol}: the sender reads one window ahead, and closes its image when the receiver is gone`, () => {
-    const { cluster, leader, laggard } = laggingCluster(protocol, LARGE);
-    const offsets = loseChunks(cluster, () => true);
-    cluster.start(laggard);
-    cluster.tick(8);
-    assert.equal(leader.machine.openImages, 1);
-    assert(Math.abs(Math.max(...offsets) - SNAPSHOT_WINDOW_BYTES) <= SNAPSHOT_MESSAGE_BYTES);
-    cluster.crash(laggard);
-    cluster.tick((SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS + 2) * ELECTION_TIMEOUT_TICKS);
-    assert.equal(leader.machine.openImages, 0);
-  });
+  withStreams(
+    `${protocol}: the sender reads one window ahead, and closes its image when the receiver is gone`,
+    () => {
+      const { cluster, leader, laggard } = laggingCluster(protocol, LARGE);
+      const offsets = loseChunks(cluster, () => true);
+      cluster.start(laggard);
+      cluster.tick(8);
+      assert.equal(leader.machine.openImages, 1);
+      assert(Math.abs(Math.max(...offsets) - SNAPSHOT_WINDOW_BYTES) <= SNAPSHOT_MESSAGE_BYTES);
+      cluster.crash(laggard);
+      cluster.tick((SNAPSHOT_GIVE_UP_ELECTION_TIMEOUTS + 2) * ELECTION_TIMEOUT_TICKS);
+      assert.equal(leader.machine.openImages, 0);
+    },
+  );
 
-  test(`${protocol}: a receiver that restarts amid a stream gets another`, () => {
+  withStreams(`${protocol}: a receiver that restarts amid a stream gets another`, () => {
     const { cluster, leader, laggard } = laggingCluster(protocol, LARGE);
     loseChunks(cluster, (offset) => offset > 100_000);
     cluster.start(laggard);
@@ -93,7 +104,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assert.equal(leader.machine.openImages, 0);
   });
 
-  test(`${protocol}: a receiver drops a stream whose sender is gone`, () => {
+  withStreams(`${protocol}: a receiver drops a stream whose sender is gone`, () => {
     const { cluster, laggard } = laggingCluster(protocol, LARGE);
     loseChunks(cluster, (offset) => offset > 100_000);
     cluster.start(laggard);
@@ -107,7 +118,7 @@ for (const protocol of ['raft', 'paxos'] as const) {
     );
   });
 
-  test(`${protocol}: a stream that makes the sender's store grow gives way to a file`, () => {
+  withStreams(`${protocol}: a stream that makes the sender's store grow gives way to a file`, () => {
     const { cluster, leader, laggard } = laggingCluster(protocol, LARGE);
     loseChunks(cluster, () => true);
     cluster.start(laggard);
@@ -121,21 +132,24 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assert.deepEqual([leader.machine.openImages, laggard.machine.arrivals], [0, 0]);
   });
 
-  test(`${protocol}: the log is kept for a receiver that restarts after its stream, but not for ever`, () => {
-    const { cluster, leader, laggard } = laggingCluster(protocol);
-    cluster.start(laggard);
-    cluster.tick(10);
-    cluster.crash(laggard);
-    const trimsWhileDown = (): boolean => {
-      run(cluster, 1, 50);
-      return leader.replica!.status().trimmedIndex > laggard.machine.appliedIndex;
-    };
-    assert(!trimsWhileDown());
-    cluster.tick(SNAPSHOT_KEPT_ELECTION_TIMEOUTS * ELECTION_TIMEOUT_TICKS);
-    assert(trimsWhileDown());
-  });
+  withStreams(
+    `${protocol}: the log is kept for a receiver that restarts after its stream, but not for ever`,
+    () => {
+      const { cluster, leader, laggard } = laggingCluster(protocol);
+      cluster.start(laggard);
+      cluster.tick(10);
+      cluster.crash(laggard);
+      const trimsWhileDown = (): boolean => {
+        run(cluster, 1, 50);
+        return leader.replica!.status().trimmedIndex > laggard.machine.appliedIndex;
+      };
+      assert(!trimsWhileDown());
+      cluster.tick(SNAPSHOT_KEPT_ELECTION_TIMEOUTS * ELECTION_TIMEOUT_TICKS);
+      assert(trimsWhileDown());
+    },
+  );
 
-  test(`${protocol}: a member that lost its state gets a stream`, () => {
+  withStreams(`${protocol}: a member that lost its state gets a stream`, () => {
     const { cluster, leader, laggard } = laggingCluster(protocol);
     cluster.start(laggard);
     cluster.tick(10);
@@ -146,25 +160,28 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assert(kinds(laggard).includes('stateRegained') && !kinds(leader).includes('snapshotWritten'));
   });
 
-  test(`pitfall 27 ${protocol}: after a power cut at any step of a stream and its restore the member recovers`, () => {
-    let restoredAtStart = 0;
-    for (let steps = 1; steps <= 60; steps++) {
-      const { cluster, leader, laggard } = laggingCluster(protocol, 'x'.repeat(100));
-      const offsets = loseChunks(cluster, () => false);
-      cluster.start(laggard);
-      while (offsets.length === 0) {
-        for (const member of cluster.members) member.replica!.tick();
-        for (let job = 0; job < 100 && offsets.length === 0; job++) cluster.settleSome(1);
+  withStreams(
+    `pitfall 27 ${protocol}: after a power cut at any step of a stream and its restore the member recovers`,
+    () => {
+      let restoredAtStart = 0;
+      for (let steps = 1; steps <= 60; steps++) {
+        const { cluster, leader, laggard } = laggingCluster(protocol, 'x'.repeat(100));
+        const offsets = loseChunks(cluster, () => false);
+        cluster.start(laggard);
+        while (offsets.length === 0) {
+          for (const member of cluster.members) member.replica!.tick();
+          for (let job = 0; job < 100 && offsets.length === 0; job++) cluster.settleSome(1);
+        }
+        cluster.settleSome(steps);
+        cluster.crash(laggard, () => cluster.random() < 0.5);
+        cluster.settle();
+        cluster.start(laggard);
+        restoredAtStart += laggard.machine.restores;
+        cluster.tick(40);
+        assertSameState(laggard, leader);
+        assert.deepEqual([laggard.machine.gaps, laggard.machine.kept.size], [0, 0]);
       }
-      cluster.settleSome(steps);
-      cluster.crash(laggard, () => cluster.random() < 0.5);
-      cluster.settle();
-      cluster.start(laggard);
-      restoredAtStart += laggard.machine.restores;
-      cluster.tick(40);
-      assertSameState(laggard, leader);
-      assert.deepEqual([laggard.machine.gaps, laggard.machine.kept.size], [0, 0]);
-    }
-    assert(restoredAtStart > 0);
-  });
+      assert(restoredAtStart > 0);
+    },
+  );
 }

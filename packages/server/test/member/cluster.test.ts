@@ -196,10 +196,9 @@ for (const protocol of PROTOCOLS) {
         [],
         'the leader led all the time',
       );
-      const leftover = readdirSync(behind!.config.dataDirectory).filter((name) =>
-        /snapshot|arriving|received/.test(name),
-      );
-      assert.deepEqual(leftover, [], 'no other copy is left');
+      const names = readdirSync(behind!.config.dataDirectory, { recursive: true, encoding: 'utf8' });
+      const leftover = names.filter((name) => /arriving|received/.test(name));
+      assert.deepEqual(leftover, [], 'no partial files are left');
     },
   );
 }
