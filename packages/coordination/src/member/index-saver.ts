@@ -8,22 +8,23 @@ import type { MemberPaces } from './paces.ts';
 
 /** A save is due when this share of the rows is not in the saved index. */
 const UNSAVED_SHARE = 1 / 8;
-/** Saves take at most this share of the thread's time. */
+/** Saves take at most this share of the thread's time, or ten times as much of a thread that clients leave quiet. */
 const TIME_SHARE = 1 / 100;
+const QUIET_FACTOR = 10;
 /** A save counts as at least this long. So one that fails at once is not repeated at every tick. */
 const SAVE_MS_MIN = 50;
 
 export interface IndexSaverParts {
   readonly machine: Pick<CoordinationMachine, 'indexSaving' | 'isSettled' | 'persist'>;
   readonly backend: Pick<Backend, 'cache'>;
-  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly clock: Pick<Clock, 'nowMs' | 'isQuiet'>;
   readonly paces: Pick<MemberPaces, 'savedIndexRowsMin' | 'sweepRowsATurn'>;
 }
 
 export class IndexSaver {
   private readonly parts: IndexSaverParts;
   private isSaving = false;
-  private pauseEndMs = Number.NEGATIVE_INFINITY;
+  private lastSave = { endMs: Number.NEGATIVE_INFINITY, spentMs: 0 };
   private hasDiscarded = false;
   private stopped = false;
 
@@ -32,7 +33,7 @@ export class IndexSaver {
   }
 
   tick(): void {
-    const { machine, backend, clock, paces } = this.parts;
+    const { machine, backend, paces } = this.parts;
     const { cache } = backend;
     if (cache === undefined || this.isSaving || this.stopped) return;
     const { rowCount, savedRowCount, beginImage } = machine.indexSaving;
@@ -40,7 +41,7 @@ export class IndexSaver {
     if (savedRowCount === 0 && !this.hasDiscarded) cache.discard();
     this.hasDiscarded = savedRowCount === 0;
     const isDue = rowCount >= paces.savedIndexRowsMin && rowCount - savedRowCount >= UNSAVED_SHARE * rowCount;
-    const image = isDue && machine.isSettled && clock.nowMs() >= this.pauseEndMs ? beginImage() : undefined;
+    const image = isDue && machine.isSettled && !this.isPaused ? beginImage() : undefined;
     if (image === undefined) return;
     this.isSaving = true;
     // After a failed commit the member stops.
@@ -51,6 +52,12 @@ export class IndexSaver {
 
   stop(): void {
     this.stopped = true;
+  }
+
+  private get isPaused(): boolean {
+    const { clock } = this.parts;
+    const share = TIME_SHARE * (clock.isQuiet?.() === true ? QUIET_FACTOR : 1);
+    return clock.nowMs() < this.lastSave.endMs + this.lastSave.spentMs / share;
   }
 
   /** The backend has committed exactly the rows of the image. */
@@ -72,7 +79,7 @@ export class IndexSaver {
       if (isSaved) image.noteSaved();
       this.isSaving = false;
       this.hasDiscarded = false;
-      this.pauseEndMs = clock.nowMs() + Math.max(spentMs, SAVE_MS_MIN) / TIME_SHARE;
+      this.lastSave = { endMs: clock.nowMs(), spentMs: Math.max(spentMs, SAVE_MS_MIN) };
     });
   }
 }

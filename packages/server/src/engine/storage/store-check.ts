@@ -14,6 +14,7 @@ const BIG_VALUE_FLAG = 0x01;
 const BIG = { page: 0, pages: 16, end: 24 } as const;
 /** The most that a node can state. */
 const KEY_BYTES_MAX = 0xffff;
+const WINDOW_BYTES_MAX = 256 * 1024;
 /** Deeper than any tree that fits on a disk. */
 const DEPTH_MAX = 32;
 /** More than the free pages that a transaction could leave unwritten at the end of the file. */
@@ -83,7 +84,7 @@ class PageWalk {
   /** By page: 1 once a tree has used it. The last pages of a store may be free and beyond the file. */
   private readonly used: Uint8Array;
   /** By height in the tree: holds the page that is being visited. Large values have the height 0. */
-  private readonly buffers: Buffer[] = [];
+  private readonly windows: PageWindow[] = [];
 
   constructor(descriptor: number, meta: StoreMeta, fileBytes: number) {
     this.descriptor = descriptor;
@@ -164,14 +165,39 @@ class PageWalk {
     const marks = this.used.subarray(first, first + count);
     expect(count > 0 && marks.length === count && !marks.includes(1));
     marks.fill(1);
-    const length = count * pageBytes;
-    if (length > (this.buffers[height]?.length ?? 0)) this.buffers[height] = Buffer.alloc(length);
-    const bytes = this.buffers[height]!.subarray(0, length);
-    expect(readSync(this.descriptor, bytes, 0, length, first * pageBytes) === length);
+    this.windows[height] ??= new PageWindow(this.descriptor);
+    const bytes = this.windows[height].bytesAt(first * pageBytes, count * pageBytes);
     expect(bytes.readBigUInt64LE(PAGE.number) === BigInt(first) && bytes[PAGE.flags] === kind);
     // LMDB would take a page of a later transaction for its own, and write to the read-only map.
     expect(bytes.readBigUInt64LE(PAGE.transaction) <= transaction);
     return bytes;
+  }
+}
+
+/** Pages that follow each other in the tree mostly do so in the file. While that holds, it reads more and more of them at once. */
+class PageWindow {
+  private readonly descriptor: number;
+  private buffer = Buffer.alloc(0);
+  /** The part of the file that the buffer holds. */
+  private start = 0;
+  private end = 0;
+
+  constructor(descriptor: number) {
+    this.descriptor = descriptor;
+  }
+
+  /** Valid until the next call. */
+  bytesAt(offset: number, length: number): Buffer {
+    if (offset < this.start || offset + length > this.end) {
+      const held = this.end - this.start;
+      const follows = offset >= this.start && offset <= this.end + held;
+      const wanted = Math.max(length, follows ? Math.min(2 * held, WINDOW_BYTES_MAX) : 0);
+      if (wanted > this.buffer.length) this.buffer = Buffer.alloc(wanted);
+      this.start = offset;
+      this.end = offset + readSync(this.descriptor, this.buffer, 0, wanted, offset);
+      expect(offset + length <= this.end);
+    }
+    return this.buffer.subarray(offset - this.start, offset - this.start + length);
   }
 }
 
