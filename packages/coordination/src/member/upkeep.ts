@@ -12,6 +12,8 @@ import type { MemberPaces } from './paces.ts';
 const WRITTEN_AHEAD_SHARE = 1 / 4;
 /** Beside clients, a sweep commits scattered rows at this share. The journal would wait long behind a commit of more pages. */
 const SWEPT_SHARE = 1 / 40;
+/** It commits neighbouring rows at this share. They take few pages, but to pass them to the store holds the thread. */
+const SWEPT_NEIGHBOURS_SHARE = 1 / 5;
 /** Its steps then have this share of their rows. */
 const SWEEP_STEP_SHARE = 1 / 5;
 
@@ -186,17 +188,20 @@ export class Upkeep implements StoreBacklog {
     return !this.isUrgent && this.parts.clock.isQuiet?.() !== true;
   }
 
-  /** A commit takes two more rows for each put, so that a sweep outruns the clients. */
   private get hasSweptEnough(): boolean {
-    const { machine, backend, paces } = this.parts;
+    const { backend, paces } = this.parts;
     if (backend.pendingRows >= SWEEP_HELD_AT_COMMITS * paces.commitRows) return true;
-    const since = (count: keyof Upkeep['tallyAtCommit']) => machine.tally[count] - this.tallyAtCommit[count];
-    const extra = 2 * since('puts');
+    if (!this.yieldsToClients) return false;
     return (
-      this.yieldsToClients &&
-      (since('runsCompacted') >= SWEPT_SHARE * paces.commitRows + extra ||
-        since('rowsCompacted') >= paces.commitRows + extra)
+      this.hasSwept('runsCompacted', SWEPT_SHARE) || this.hasSwept('rowsCompacted', SWEPT_NEIGHBOURS_SHARE)
     );
+  }
+
+  /** Since the last commit. A commit takes two more rows for each put, so that a sweep outruns the clients. */
+  private hasSwept(count: 'rowsCompacted' | 'runsCompacted', share: number): boolean {
+    const { machine, paces } = this.parts;
+    const puts = machine.tally.puts - this.tallyAtCommit.puts;
+    return machine.tally[count] - this.tallyAtCommit[count] >= share * paces.commitRows + 2 * puts;
   }
 
   private sweepLater(spentMs = 0): void {
@@ -231,6 +236,8 @@ export class Upkeep implements StoreBacklog {
       clock.defer(() => this.stopped || this.commit(done, left, left < leftBefore ? steps : steps + 1));
       return;
     }
+    // Only a commit of many pages delays the journal, so only its time counts against the sweep's share.
+    const isScattered = this.hasSwept('runsCompacted', SWEPT_SHARE);
     this.tallyAtCommit = { ...machine.tally };
     const startedMs = clock.nowMs();
     machine.persist((error) => {
@@ -242,7 +249,7 @@ export class Upkeep implements StoreBacklog {
       } else failed(error);
       if (this.isSweepHeld) {
         this.isSweepHeld = false;
-        this.sweepLater(this.lastCommitMs - startedMs);
+        this.sweepLater(isScattered ? this.lastCommitMs - startedMs : 0);
       }
       this.commitReclaimed();
     });
