@@ -94,21 +94,22 @@ export async function openGroupReplica(owner: ReplicaOwner, request: GroupReplic
 
 function open(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<OpenedReplica> {
   const { config, electionTicks } = owner;
+  const memoryLimit = memoryLimitOf(config);
   const logBytesMax = Math.min(
     request.trimming?.logBytesMax ?? TRIMMING_DEFAULTS.logBytesMax,
     logBytesMaxIn(config.journalDirectory ?? config.dataDirectory),
-    LOG_MEMORY_SHARE * memoryLimitOf(config),
+    LOG_MEMORY_SHARE * memoryLimit,
   );
   const laggardLogBytesMax = Math.min(
     request.trimming?.laggardLogBytesMax ?? 0,
-    LAGGARD_MEMORY_SHARE * memoryLimitOf(config),
+    LAGGARD_MEMORY_SHARE * memoryLimit,
   );
   return new Promise((resolve, reject) => {
     openReplica(
       {
         thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
         mayHoldTwoStates: () =>
-          request.machine.appliedIndex === 0 || memoryShare(memoryLimitOf(config)) <= TWO_STATES_MEMORY_SHARE,
+          request.machine.appliedIndex === 0 || memoryShare(memoryLimit) <= TWO_STATES_MEMORY_SHARE,
         ...request,
         ...journalOptions(owner, request),
         electionTimeoutTicks: electionTicks,
