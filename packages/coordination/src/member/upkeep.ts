@@ -237,7 +237,7 @@ export class Upkeep implements StoreBacklog {
       return;
     }
     // Only a commit of many pages delays the journal, so only its time counts against the sweep's share.
-    const isScattered = this.sweeping && this.hasSwept('runsCompacted', SWEPT_SHARE);
+    const isScattered = this.hasSwept('runsCompacted', SWEPT_SHARE);
     this.tallyAtCommit = { ...machine.tally };
     const startedMs = clock.nowMs();
     machine.persist((error) => {
