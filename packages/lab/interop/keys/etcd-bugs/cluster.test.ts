@@ -62,8 +62,8 @@ async function healBySnapshot(
   const snapshots = () => cluster.members.flatMap((member) => member.log().match(SNAPSHOT_SENT) ?? []).length;
   const index = async () => (await other.call(RPC.status, {})).raftIndex;
   const [snapshotsBefore, indexBefore] = [snapshots(), await index()];
-  // etcd does not trim its log for 30 s after it has sent a snapshot.
-  if (target.name === 'etcd' && snapshotsBefore > 0) await sleep(31_000);
+  // Both products keep their log for 30 s after they have sent a snapshot. Synod counts ticks, which a busy machine delays.
+  if (snapshotsBefore > 0) await sleep(36_000);
   while ((await index()) < indexBefore + ENTRIES_FOR_A_SNAPSHOT)
     await Promise.all(times(500, () => succeeds(other.call(RPC.deleteRange, { key: 'nothing' }))));
   network.heal();
