@@ -49,7 +49,7 @@ import { ThriftySends } from './thrifty-sends.ts';
 import { TickWatch } from './tick-watch.ts';
 import { LogTrimmer, TRIMMING_DEFAULTS, type TrimmingOptions } from './trimming.ts';
 
-export interface ReplicaOptions {
+export interface ReplicaOptions extends Pick<MachineDriverPorts, 'mayHoldTwoStates'> {
   readonly clock: Clock;
   readonly disk: Disk;
   readonly transport: Transport;
@@ -69,8 +69,6 @@ export interface ReplicaOptions {
   readonly hasRoomForSnapshot?: () => boolean;
   /** The free disk below which the owner takes no more writes. Default: 0. */
   readonly floorBytes?: () => number;
-  /** Whether a restore may prepare the new state beside the old one. If not, it holds the thread. Default: true. */
-  readonly mayHoldTwoStates?: () => boolean;
   /** A timer of much less than a tick. With it, a busy leader sends in batches to followers that its quorum does not need. */
   readonly thriftyTimer?: (job: () => void) => void;
 }
