@@ -8,12 +8,15 @@ import { SHIPPED_MODULES } from '@synod/coordination';
 import { FEATURES_OF_VERSION } from '@synod/coordination/versions/versions-module.ts';
 import { ReleaseTrial } from '../../src/member/release-trial.ts';
 
+let nowMs = 0;
+
 /** Each start runs for a second of a trial of ten, and resolves to what is left. */
 function member(t: TestContext) {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'synod-trial-'));
   t.after(() => rmSync(dataDirectory, { recursive: true }));
-  let nowMs = 0;
-  t.mock.method(performance, 'now', () => nowMs);
+  // A second mock would restore the first one, and so stop the clock for all later tests of this process.
+  if ((performance.now as { mock?: unknown }).mock === undefined)
+    t.mock.method(performance, 'now', () => nowMs);
   async function start(lastLife: number | undefined, clusterVersion = 11): Promise<number> {
     const machine = { clusterVersion, modules: SHIPPED_MODULES, latestIncarnation: () => lastLife };
     const trial = new ReleaseTrial({ dataDirectory, upgradeTrialMs: 10_000 }, machine, 'a');
