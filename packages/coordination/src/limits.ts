@@ -30,8 +30,10 @@ export const WATCH_LIMITS: WatchLimits = {
   bytesHeldMax: 32 * 1024 * 1024,
 };
 
-/** A compaction waits so many turns for watchers that the hub has delayed. Later entries wait too. That is about a million deliveries. */
-export const COMPACTION_WAIT_TURNS_MAX = 50;
+/** After a compaction, the sweep waits up to this time for watchers that are behind. */
+export const SWEEP_WAIT_MS = 30_000;
+/** The same if somebody waits for the space. */
+export const URGENT_SWEEP_WAIT_MS = 1_000;
 
 /** So many events for watchers of znodes count as one key of `APPLY_LIMITS`. Shorter turns would take more writes to sockets. */
 export const ZNODE_EVENTS_A_KEY = 64;

@@ -12,7 +12,7 @@ import type { KeyspaceStore } from './store.ts';
 const RUN_GAP_MAX = 1;
 
 interface Sweep {
-  /** The compact revision at its start. */
+  /** The kept revision at its start. */
   readonly target: number;
   /** The revisions and sub-revisions of rows that are to be removed. */
   readonly places: SortedPairs;
@@ -49,10 +49,10 @@ export class CompactionSweep {
 
   /** Visits or removes about `rowsMax` rows. @returns whether there is more to do */
   step(rowsMax: number): boolean {
-    const { compactRevision, index, tally } = this.store;
-    if (!this.isDue) return false;
+    const { keptRevision, index, tally } = this.store;
+    if (this.sweptRevision >= keptRevision) return false;
     this.sweep ??= {
-      target: compactRevision,
+      target: keptRevision,
       places: new SortedPairs(),
       entriesLeft: index.withHistoryCount,
       changesTaken: 0,
@@ -66,7 +66,7 @@ export class CompactionSweep {
     this.sweep = undefined;
     this.sweptRevision = sweep.target;
     if (sweep.hasRemoved || sweep.target > this.loadedRevision) tally.compactions++;
-    return this.isDue;
+    return this.sweptRevision < keptRevision;
   }
 
   /** Of the next entry. @returns the work, in rows */

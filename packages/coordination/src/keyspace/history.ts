@@ -56,22 +56,23 @@ export interface HistoryChunkLimits extends HistoryLimits {
 
 export interface WatchHistory {
   readonly revision: Revision;
-  /**
-   * Changes before this revision are gone. Those of the revision itself are kept, including deletions. 0: nothing was
-   * compacted.
-   */
+  /** No watch may begin before this revision. 0: nothing was compacted. */
   readonly compactRevision: Revision;
+  /** Changes before this revision are gone. Those of the revision itself are kept, including deletions. */
+  readonly keptRevision: Revision;
+  /** Raises the kept revision to the compact revision. From the first call on, a compaction no longer does so by itself. */
+  release(): void;
   /**
    * The changes from revision `from` on, up to the limits, but at least one revision unless the next one is large.
-   * `from` is between the compact revision and the current one.
+   * `from` is between the kept revision and the current one.
    */
   eventsFrom(from: Revision, limits: HistoryChunkLimits): HistoryChunk;
   /**
    * The changes of one revision from `fromSub` on, up to the limits. There are none if their rows are not written yet. The
-   * revision must not be compacted.
+   * revision must be kept.
    */
   changesOf(revision: Revision, fromSub: number, limits: HistoryLimits): RevisionPart;
-  /** The key's record at the revision before this one. Undefined if there was none or it is compacted. */
+  /** The key's record at the revision before this one. Undefined if there was none or it is not kept. */
   recordBefore(key: Key, revision: Revision): KeyRecord | undefined;
 }
 
@@ -88,6 +89,14 @@ export class KeyspaceHistory implements WatchHistory {
 
   get compactRevision(): Revision {
     return this.store.compactRevision;
+  }
+
+  get keptRevision(): Revision {
+    return this.store.keptRevision;
+  }
+
+  release(): void {
+    this.store.heldRevision = this.store.compactRevision;
   }
 
   eventsFrom(from: Revision, limits: HistoryChunkLimits): HistoryChunk {
@@ -138,8 +147,8 @@ export class KeyspaceHistory implements WatchHistory {
   }
 
   recordBefore(key: Key, revision: Revision): KeyRecord | undefined {
-    // Decided by the compact revision, not by which rows are left, so that every member gives the same answer (S4).
-    if (revision - 1 < this.store.compactRevision) return undefined;
+    // The answer must not depend on how far the sweep has come (S4).
+    if (revision - 1 < this.store.keptRevision) return undefined;
     return recordAt(this.store, key, revision - 1);
   }
 }

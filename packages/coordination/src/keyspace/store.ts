@@ -69,6 +69,8 @@ export class KeyspaceStore {
   compactedTo: number = NEVER_COMPACTED;
   /** The compaction before `compactedTo`. Not durable: `load` sets it to `compactedTo`. */
   compactedBefore: number = NEVER_COMPACTED;
+  /** The sweep leaves the changes from this revision on to the watchers, even if they are compacted. Not durable. */
+  heldRevision = Number.POSITIVE_INFINITY;
   /** Rises with every `load`, so that a hash that began before it notices. */
   loads = 0;
   /** The rows in the table, including those of large deletions that are still to be written. */
@@ -88,6 +90,11 @@ export class KeyspaceStore {
     return toRevision(Math.max(this.compactedTo, 0));
   }
 
+  /** The rows of all changes from this revision on are in the table. Monotonic, and at most the compact revision. */
+  get keptRevision(): Revision {
+    return toRevision(Math.min(this.compactRevision, this.heldRevision));
+  }
+
   /** Takes the state of the backend's rows, at the start and after a restore. */
   load(derived: DerivedKeyspace): void {
     const { revision, compactedTo, index, leaseOfKey, keysOfLease, sessionOfKey } = derived;
@@ -101,6 +108,7 @@ export class KeyspaceStore {
     this.indexRevision = revision;
     this.compactedTo = compactedTo;
     this.compactedBefore = compactedTo;
+    this.heldRevision = Math.max(this.heldRevision, this.compactRevision);
     this.leaseOfKey = leaseOfKey;
     this.sessionOfKey = sessionOfKey;
     for (const [lease, keys] of keysOfLease) this.leases.attachAll(lease, keys);

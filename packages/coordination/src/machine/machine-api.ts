@@ -42,8 +42,6 @@ export interface MachineOutputs extends StateChanges {
    * @param deleted only after `deferRows`: spans whose many deletions are not among the events
    */
   events(revision: Revision, events: readonly KeyEvent[], deleted?: readonly KeySpan[]): void;
-  /** Whether a compaction to this revision should wait a turn for watchers. The answer changes no result. */
-  owesEventsUpTo?(revision: Revision): boolean;
   /** A compaction took effect at this revision. */
   compacted(revision: Revision): void;
   /** A snapshot replaced the whole state: rebuild everything that is derived from it. */

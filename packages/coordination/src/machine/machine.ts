@@ -28,7 +28,6 @@ import { type Backend, type BackendReader, TABLE } from '../backend/backend.ts';
 import type { WatchHistory } from '../keyspace/history.ts';
 import type { Keyspace } from '../keyspace/keyspace.ts';
 import type {
-  CompactCommand,
   KeyspaceFailure,
   PageQuery,
   PageResult,
@@ -41,7 +40,6 @@ import type { KeyspaceTally } from '../keyspace/store.ts';
 import type { LeaseFacts } from '../leases/lease-commands.ts';
 import type { Leases } from '../leases/leases.ts';
 import { leasesModule } from '../leases/leases-module.ts';
-import { COMPACTION_WAIT_TURNS_MAX } from '../limits.ts';
 import type { MemberDirectory } from '../members/member-directory.ts';
 import { membersModule } from '../members/members-module.ts';
 import { FIRST_OBSERVER_LIFE, type ObserverRoster, observersModule } from '../observers/observers-module.ts';
@@ -515,15 +513,7 @@ export class CoordinationMachine implements Machine {
     const { module, state } = this.opened.named(command.module);
     const reason = this.alarmState.stops(command, module);
     if (reason !== undefined) return { kind: 'failure', reason, revision: entry.current } as StateResult;
-    if (isCompaction(command)) return this.compact(entry, command);
     return state.applyInSteps?.(entry, command) ?? state.apply(entry, command);
-  }
-
-  /** A compaction ends the watchers that are behind it. So it first waits for those that only lack their turn. */
-  private *compact(entry: EntryInProgress, command: CompactCommand): Generator<void, StateResult> {
-    let turns = 0;
-    while (turns++ < COMPACTION_WAIT_TURNS_MAX && this.outputs.owesEventsUpTo?.(command.revision)) yield;
-    return this.keyspace.apply(entry, command);
   }
 
   /** Whether each command is permitted and fails by itself. Otherwise the list is a unit. */
@@ -563,8 +553,4 @@ export class CoordinationMachine implements Machine {
   private failure(reason: MachineFailure): FailureOf<MachineFailure> {
     return { kind: 'failure', reason, revision: this.keyspace.revision };
   }
-}
-
-function isCompaction(command: StateCommand): command is CompactCommand {
-  return command.module === 'keyspace' && command.kind === 'compact';
 }

@@ -180,7 +180,7 @@ export class CoordinationMember implements OutputReceivers {
     this.publication = new Publication((command, completion) =>
       this.service.submit(command, completion, MEMBER_CALLER),
     );
-    this.upkeep = makeUpkeep({ ...parts, measurements }, () => {
+    this.upkeep = makeUpkeep({ ...parts, measurements, hub: this.hub }, () => {
       this.hub.rowsWritten();
       this.pump.wake();
     });
@@ -308,12 +308,9 @@ export class CoordinationMember implements OutputReceivers {
     this.pump.wake();
   }
 
-  owesEventsUpTo(revision: Revision): boolean {
-    return this.hub.owesEventsUpTo(revision);
-  }
-
   compacted(revision: Revision): void {
     this.corruption.compacted(revision);
+    this.upkeep.releaseHistory();
     this.pump.wake();
   }
 

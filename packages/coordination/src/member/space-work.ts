@@ -71,7 +71,7 @@ function compactorOf({
 }
 
 export function makeUpkeep(
-  parts: CoordinationMemberParts & Pick<UpkeepParts, 'measurements'>,
+  parts: CoordinationMemberParts & Pick<UpkeepParts, 'measurements' | 'hub'>,
   rowsWritten: () => void,
 ): Upkeep {
   return new Upkeep({

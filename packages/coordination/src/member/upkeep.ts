@@ -1,10 +1,11 @@
 /** Background work of a member: commits the state, writes the rows of large deletions, removes compacted rows and saves the index. */
 import type { Clock } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
-import { COMMIT_BYTES, SWEEP_HELD_AT_COMMITS } from '../limits.ts';
+import { COMMIT_BYTES, SWEEP_HELD_AT_COMMITS, SWEEP_WAIT_MS, URGENT_SWEEP_WAIT_MS } from '../limits.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
 import type { StoreBacklog } from '../machine/machine-api.ts';
 import type { MemberMeasurements } from '../service/member-measurements.ts';
+import type { WatchHub } from '../watches/watch-hub.ts';
 import type { IndexSaver } from './index-saver.ts';
 import type { MemberPaces } from './paces.ts';
 
@@ -41,6 +42,7 @@ export interface UpkeepParts {
     'commitRows' | 'commitsBehindMax' | 'commitIntervalMs' | 'deletedRowsATurn' | 'sweepRowsATurn'
   >;
   readonly saver?: Pick<IndexSaver, 'tick' | 'stop'> | undefined;
+  readonly hub?: Pick<WatchHub, 'releaseHistory'>;
   /** Called after each piece of a large deletion's rows. */
   readonly rowsWritten?: () => void;
   /** A commit failed, so the member must stop. */
@@ -61,6 +63,8 @@ export class Upkeep implements StoreBacklog {
   private tallyAtCommit = { puts: 0, rowsCompacted: 0, runsCompacted: 0 };
   /** When the first step of the current sweep began. */
   private sweepStartedMs = 0;
+  /** Set while the sweep waits for watchers. */
+  private watchersAwaitedSinceMs: number | undefined;
   /** Called once all compacted rows are removed and that is committed. */
   private reclaiming: (() => void)[] = [];
   /** Goes on applying entries. Set while they wait for the store. */
@@ -94,6 +98,7 @@ export class Upkeep implements StoreBacklog {
   }
 
   tick(): void {
+    this.releaseHistory();
     this.beginSweep();
     if (!this.committing) this.parts.saver?.tick();
     if (this.applyMore !== undefined && !this.isLong) this.releaseEntries();
@@ -115,6 +120,18 @@ export class Upkeep implements StoreBacklog {
     this.reclaiming.push(done);
     this.beginSweep();
     this.commitReclaimed();
+  }
+
+  /** Gives the compacted history to the sweep, once the watchers have read it or have had their time. */
+  releaseHistory(): void {
+    const nowMs = this.parts.clock.nowMs();
+    const sinceMs = this.watchersAwaitedSinceMs ?? nowMs;
+    const isOverdue = nowMs - sinceMs >= (this.reclaiming.length > 0 ? URGENT_SWEEP_WAIT_MS : SWEEP_WAIT_MS);
+    if (this.parts.hub?.releaseHistory(isOverdue) === false) this.watchersAwaitedSinceMs = sinceMs;
+    else if (this.watchersAwaitedSinceMs !== undefined) {
+      this.watchersAwaitedSinceMs = undefined;
+      this.beginSweep();
+    }
   }
 
   stop(): void {
@@ -213,6 +230,7 @@ export class Upkeep implements StoreBacklog {
 
   private commitReclaimed(): void {
     if (this.reclaiming.length === 0 || this.sweeping || this.committing || this.stopped) return;
+    if (this.watchersAwaitedSinceMs !== undefined) return;
     const waiting = this.reclaiming;
     this.reclaiming = [];
     this.isUrgent = false;

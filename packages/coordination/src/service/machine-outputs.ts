@@ -7,7 +7,6 @@ import type { KeyEvent, KeySpan, Revision } from '../state/values.ts';
 export interface OutputReceivers {
   readonly result: (origin: ProposalOrigin, results: readonly CommandResult[]) => void;
   readonly events: MachineOutputs['events'];
-  readonly owesEventsUpTo?: (revision: Revision) => boolean;
   readonly compacted: (revision: Revision) => void;
   readonly leaseChanged: (change: LeaseChange) => void;
   readonly authChanged: (change: AuthChange) => void;
@@ -29,10 +28,6 @@ export class ConnectedOutputs implements MachineOutputs {
 
   events(revision: Revision, events: readonly KeyEvent[], deleted?: readonly KeySpan[]): void {
     this.receivers?.events(revision, events, deleted);
-  }
-
-  owesEventsUpTo(revision: Revision): boolean {
-    return this.receivers?.owesEventsUpTo?.(revision) === true;
   }
 
   compacted(revision: Revision): void {

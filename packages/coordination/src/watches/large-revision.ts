@@ -22,8 +22,8 @@ export class LargeRevision {
   readonly revision: Revision;
   private readonly history: WatchHistory;
   private readonly limits: WatchLimits;
-  /** The compact revision when the reading began. */
-  private readonly compactRevision: Revision;
+  /** The kept revision when the reading began. */
+  private readonly keptRevision: Revision;
   /** In the order in which they joined. */
   private readonly audiences = new Set<Audience>();
   private readonly index = new WatcherIndex<Audience>();
@@ -49,7 +49,7 @@ export class LargeRevision {
     this.revision = revision;
     this.history = history;
     this.limits = limits;
-    this.compactRevision = history.compactRevision;
+    this.keptRevision = history.keptRevision;
   }
 
   get hasWork(): boolean {
@@ -71,7 +71,7 @@ export class LargeRevision {
 
   /** Whether the revision was compacted meanwhile, so that some of its changes may be gone. */
   get isOvertaken(): boolean {
-    return isCompactedSince(this.history, this.compactRevision, this.revision);
+    return isCompactedSince(this.history, this.keptRevision, this.revision);
   }
 
   /** The watchers that wait for the revision. They may leave during the iteration. */

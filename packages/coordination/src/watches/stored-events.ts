@@ -16,7 +16,7 @@ export class StoredEvents implements WatchEvents {
   private readonly revision: Revision;
   private readonly runs: readonly ChangeRun[];
   private readonly wantsPrevious: boolean;
-  private readonly compactRevision: Revision;
+  private readonly keptRevision: Revision;
 
   constructor(history: WatchHistory, revision: Revision, runs: readonly ChangeRun[], wantsPrevious: boolean) {
     this.length = runs.reduce((sum, { from, to }) => sum + to - from, 0);
@@ -24,14 +24,14 @@ export class StoredEvents implements WatchEvents {
     this.revision = revision;
     this.runs = runs;
     this.wantsPrevious = wantsPrevious;
-    this.compactRevision = history.compactRevision;
+    this.keptRevision = history.keptRevision;
   }
 
   get isCompacted(): boolean {
     const { history, revision } = this;
     // A compaction keeps the changes of its own revision, but not the records before them.
-    if (!this.wantsPrevious) return history.compactRevision > revision;
-    return isCompactedSince(history, this.compactRevision, revision);
+    if (!this.wantsPrevious) return history.keptRevision > revision;
+    return isCompactedSince(history, this.keptRevision, revision);
   }
 
   [Symbol.iterator](): Iterator<WatchEvent> {
@@ -59,7 +59,7 @@ export class StoredEvents implements WatchEvents {
   }
 }
 
-/** Whether a new compaction has reached the revision. @param earlier the compact revision when the reading began */
+/** Whether a new compaction has reached the revision. @param earlier the kept revision when the reading began */
 export function isCompactedSince(history: WatchHistory, earlier: Revision, revision: Revision): boolean {
-  return history.compactRevision !== earlier && history.compactRevision >= revision;
+  return history.keptRevision !== earlier && history.keptRevision >= revision;
 }

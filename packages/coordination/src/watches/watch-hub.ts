@@ -27,6 +27,9 @@ import { HubStream, type StreamOwner } from './watch-stream.ts';
 import { HubWatcher } from './watcher.ts';
 import { WatcherIndex } from './watcher-index.ts';
 
+/** The next revision of a watcher that begins before the compact revision. Rows that are kept for others are not for it. */
+const TOO_OLD = toRevision(0);
+
 export class WatchHub {
   private readonly history: WatchHistory;
   private readonly limits: WatchLimits;
@@ -89,10 +92,22 @@ export class WatchHub {
     return this.synced.countOf(key) + Math.min(this.behind.countOf(key), this.delayed.size);
   }
 
-  /** Whether a watcher that reads promptly still needs the history up to this revision. */
-  owesEventsUpTo(revision: Revision): boolean {
-    for (const { nextRevision } of this.delayed) if (nextRevision <= revision) return true;
-    return false;
+  /**
+   * Gives the compacted history to the sweep, unless a watcher still needs some of it.
+   * @param isOverdue such watchers are ended instead
+   * @returns whether the sweep has all
+   */
+  releaseHistory(isOverdue: boolean): boolean {
+    const { keptRevision, compactRevision } = this.history;
+    // A watcher at the compact revision may need the previous records.
+    const isNeeded = (revision: Revision): boolean => !this.isGone(revision) && revision <= compactRevision;
+    if (keptRevision < compactRevision && !isOverdue)
+      for (const { behind, isPaused, storedRevision } of this.streams) {
+        if (isPaused && storedRevision !== undefined && isNeeded(storedRevision)) return false;
+        for (const { nextRevision } of behind) if (isNeeded(nextRevision)) return false;
+      }
+    this.history.release();
+    return true;
   }
 
   openStream(sink: WatchSink): HubStream {
@@ -327,6 +342,7 @@ export class WatchHub {
       watcher.nextRevision = toRevision(revision + 1);
       if (revision === this.revision) this.catchesUp(watcher);
       else this.ready.add(stream);
+      if (audience!.events === undefined) stream.storedRevision = revision;
       if (events.length > 0) stream.sink.events(watcher.id, this.revision, events);
     }
     this.isTelling = false;
@@ -345,10 +361,14 @@ export class WatchHub {
     for (const stream of this.streams) if (!stream.isPaused && stream.behind.size > 0) this.ready.add(stream);
   }
 
-  /** Ends the watchers of a stream whose next revision is compacted. */
+  private isGone(revision: Revision): boolean {
+    return revision === TOO_OLD || revision < this.history.keptRevision;
+  }
+
+  /** Ends the watchers of a stream whose next revision is gone. */
   private endCompacted(stream: HubStream): void {
     const { compactRevision } = this.history;
-    const gone = [...stream.behind].filter((watcher) => watcher.nextRevision < compactRevision);
+    const gone = [...stream.behind].filter((watcher) => this.isGone(watcher.nextRevision));
     for (const watcher of gone) {
       if (stream.isPaused) return;
       // The sink may have cancelled this watcher in an earlier call.
@@ -415,7 +435,8 @@ export class WatchHub {
     const isPast = spec.startRevision > 0 && spec.startRevision <= this.revision;
     // A watcher with a start in the future gets nothing before it (C16).
     const from = isPast ? spec.startRevision : Math.max(spec.startRevision, this.revision + 1);
-    const watcher = new HubWatcher({ stream, id, spec, place: 'over', nextRevision: toRevision(from) });
+    const nextRevision = from < this.history.compactRevision ? TOO_OLD : toRevision(from);
+    const watcher = new HubWatcher({ stream, id, spec, place: 'over', nextRevision });
     this.enter(watcher, isPast ? 'behind' : 'synced');
     return watcher;
   }

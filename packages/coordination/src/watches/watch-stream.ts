@@ -28,6 +28,8 @@ export class HubStream {
   readonly watchers = new Map<number, HubWatcher>();
   /** The watchers that are behind. Written by the hub only. */
   readonly behind = new Set<HubWatcher>();
+  /** The last large revision whose events the sink had to read from the history. Written by the hub only. */
+  storedRevision: Revision | undefined;
   /** While true, nothing is delivered. Written by `pause`, `resume` and `close` only. */
   isPaused = false;
   /** The next id to try. Monotonic, so that ids are reused as late as possible. */

@@ -25,10 +25,19 @@ export class LinearHistory implements WatchHistory {
   readonly all: RevisionEvents[] = [];
   revision: Revision = revision(1);
   compactRevision: Revision = revision(0);
+  private heldRevision = Number.POSITIVE_INFINITY;
   /** How often the history was read. */
   reads = 0;
   rowsRead = 0;
   lookups = 0;
+
+  get keptRevision(): Revision {
+    return revision(Math.min(this.compactRevision, this.heldRevision));
+  }
+
+  release(): void {
+    this.heldRevision = this.compactRevision;
+  }
 
   /** Applies one transaction: a value for a put, undefined for a deletion. Deletions of nothing change nothing. */
   apply(
@@ -48,7 +57,7 @@ export class LinearHistory implements WatchHistory {
   }
 
   eventsFrom(from: Revision, limits: HistoryChunkLimits): HistoryChunk {
-    if (from < this.compactRevision || from > this.revision) throw new Error(`${from} was asked for`);
+    if (from < this.keptRevision || from > this.revision) throw new Error(`${from} was asked for`);
     this.reads++;
     const revisions: RevisionEvents[] = [];
     let rows = 0;
@@ -68,7 +77,7 @@ export class LinearHistory implements WatchHistory {
   }
 
   changesOf(at: Revision, fromSub: number, { rowsMax, bytesMax }: HistoryLimits): RevisionPart {
-    if (at < this.compactRevision || at > this.revision) throw new Error(`${at} was asked for`);
+    if (at < this.keptRevision || at > this.revision) throw new Error(`${at} was asked for`);
     const { events } = this.all.find((each) => each.revision === at)!;
     let end = fromSub;
     let bytes = 0;
@@ -82,7 +91,7 @@ export class LinearHistory implements WatchHistory {
 
   recordBefore(name: Key, at: Revision): KeyRecord | undefined {
     this.lookups++;
-    return at - 1 < this.compactRevision ? undefined : this.recordAt(name, at - 1);
+    return at - 1 < this.keptRevision ? undefined : this.recordAt(name, at - 1);
   }
 
   /** The key's record as of a revision, compacted or not. */

@@ -217,18 +217,45 @@ test('C17 a burst reaches a crowd over several turns, and a watcher of another k
   world.settle();
 });
 
-test('C18 a writer and a compaction wait for a delayed crowd, and not for a slow reader', () => {
+test('C18 a writer waits for a delayed crowd, and not for a slow reader', () => {
   const world = new WatchWorld([FULL, FULL], { deliveriesAStepMax: 1_000 });
-  const { hub, history, streams } = world;
+  const { hub, streams } = world;
   for (const stream of streams) for (let i = 0; i < 100; i++) stream.create(watch('a'));
-  const waits = () => [hub.watcherCountOf(key('a')), hub.owesEventsUpTo(history.revision)];
   streams[0]!.stream.pause();
-  world.change(['a', 'x']);
-  assert.deepEqual(waits(), [100, false]);
   for (let i = 0; i < 50; i++) world.change(['a', 'x']);
-  assert.deepEqual(waits(), [100, true]);
+  assert.equal(hub.watcherCountOf(key('a')), 100);
   streams[1]!.stream.pause();
-  assert.deepEqual(waits(), [0, false]);
+  assert.equal(hub.watcherCountOf(key('a')), 0);
+});
+
+for (const isOverdue of [false, true])
+  test(`C11 a watcher behind a compaction ${isOverdue ? 'ends when its time is over' : 'reads on'}, and a new one is refused`, () => {
+    const world = new WatchWorld([FULL, FULL]);
+    const { hub, history } = world;
+    const [old, late] = world.streams;
+    assert.equal(hub.releaseHistory(false), true);
+    old!.create(watch('a', { previous: true }));
+    old!.stream.pause();
+    for (let i = 0; i < 5; i++) world.change(['a', 'x']);
+    world.compact(history.revision);
+    late!.create(watch('a', { startRevision: 3 }));
+    assert.equal(hub.releaseHistory(isOverdue), isOverdue);
+    world.settle();
+    assert.deepEqual([old!.compactedCount, late!.compactedCount], [Number(isOverdue), 1]);
+    assert.equal(hub.releaseHistory(false), true);
+  });
+
+test('C11 the history stays while a sink reads a large revision from it', () => {
+  const world = new WatchWorld([1], { changesAtOnceMax: 1, bytesHeldMax: 0 });
+  world.hub.releaseHistory(false);
+  world.stream.create(watch('a', { to: 'b' }));
+  world.change(['a1', 'x'], ['a2', 'x']);
+  while (world.hub.hasWork) world.hub.catchUp(50);
+  world.change(['z', 'x']);
+  world.compact(world.history.revision);
+  assert.deepEqual([world.hub.watcherCounts.behind, world.hub.releaseHistory(false)], [0, false]);
+  world.settle();
+  assert.equal(world.hub.releaseHistory(false), true);
 });
 
 test('C17 watchers that need the same history share one reading', () => {

@@ -21,13 +21,16 @@ class Client {
   readonly spec: WatchSpec;
   /** The first revision that it should get. */
   readonly from: number;
+  /** It began before the compact revision. */
+  readonly isTooOld: boolean;
   /** Events received so far. */
   received = 0;
   over = false;
 
-  constructor(spec: WatchSpec, currentRevision: number) {
+  constructor(spec: WatchSpec, history: LinearHistory) {
     this.spec = spec;
-    this.from = spec.startRevision === 0 ? currentRevision + 1 : spec.startRevision;
+    this.from = spec.startRevision === 0 ? history.revision + 1 : spec.startRevision;
+    this.isTooOld = this.from < history.compactRevision;
   }
 
   /** The events that it should get up to a revision. */
@@ -81,7 +84,7 @@ export class StreamUnderTest implements WatchSink {
     }
     assert.ok(!this.clients.has(creation.id), 'an id in use was given again');
     if (spec.id !== undefined) assert.equal(creation.id, spec.id);
-    this.clients.set(creation.id, new Client(spec, this.world.history.revision));
+    this.clients.set(creation.id, new Client(spec, this.world.history));
     return creation.id;
   }
 
@@ -105,6 +108,7 @@ export class StreamUnderTest implements WatchSink {
     const events = [...batch];
     assert.equal(batch.length, events.length);
     assert.ok(!this.declines, 'events that were declined');
+    assert.ok(!client.isTooOld, 'events for a watch from before the compaction');
     assert.ok(events.length > 0, 'an empty batch');
     const { history } = this.world;
     const last = events.at(-1)!.record.modRevision;
@@ -126,7 +130,7 @@ export class StreamUnderTest implements WatchSink {
     assert.equal(compactRevision, history.compactRevision);
     assert.equal(at, history.revision);
     // Nothing was due below the compaction that it did not get, unless the compaction took it: what it lacks is there.
-    assert.ok(client.from < compactRevision, 'it wanted nothing that is gone');
+    assert.ok(client.isTooOld || client.from < history.keptRevision, 'it wanted nothing that is gone');
     client.over = true;
     this.compactedCount++;
     this.clients.delete(id);
@@ -168,7 +172,7 @@ export class StreamUnderTest implements WatchSink {
       assert.equal(record.version === 1, before === undefined);
       assert.equal(record.createRevision === record.modRevision, before === undefined);
     }
-    const isKept = record.modRevision - 1 >= history.compactRevision;
+    const isKept = record.modRevision - 1 >= history.keptRevision;
     assert.deepEqual(event.previous, client.spec.previous && isKept ? before : undefined);
   }
 }
@@ -200,6 +204,7 @@ export class WatchWorld {
   restore(transactions: readonly (readonly [string, string | undefined][])[], compact: boolean): void {
     for (const changes of transactions) this.history.apply(changes);
     if (compact) this.history.compactRevision = this.history.revision;
+    this.history.release();
     this.hub.restored();
   }
 
