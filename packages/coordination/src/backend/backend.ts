@@ -125,7 +125,7 @@ export interface ArrivingStore extends Pick<BackendReplacement, 'put' | 'abort'>
 
 /** Holds bytes that were derived from the first rows of the revisions' table, for as long as these rows stay the same. It may lose them at any time. */
 export interface RowCache {
-  /** The saved pieces, or none. Those that were read count only if the end is reached. @throws MalformedBytes */
+  /** The saved pieces, or none. An empty piece is only a pause. Those that were read count only if the end is reached. @throws MalformedBytes */
   read(): Iterable<Uint8Array>;
   /** Takes the pieces in spare time, and then replaces the saved ones. The rows must be committed. Only one save runs at a time. */
   save(content: CacheContent, done: (isSaved: boolean) => void): void;

@@ -24,7 +24,7 @@ import { type DerivedKeyspace, FIRST_REVISION, NEVER_COMPACTED } from './store.t
  */
 export function* deriveKeyspace(rows: BackendReader, cache?: RowCache): LoadSteps<DerivedKeyspace> {
   const { revision = FIRST_REVISION, compactedTo = NEVER_COMPACTED } = readMeta(rows) ?? {};
-  const found = cache && readSavedIndex(cache.read());
+  const found = cache && (yield* readSavedIndex(cache.read()));
   const saved = found !== undefined && found.revision <= revision ? found : undefined;
   const builder = new IndexBuilder();
   const { leaseOfKey = new TextMap<Key, LeaseId>(), sessionOfKey = new TextMap<Key, SessionId>() } =

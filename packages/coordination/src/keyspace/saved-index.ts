@@ -9,7 +9,7 @@
  */
 import { ByteReader, ByteWriter, MalformedBytes, readHexId, writeHexId } from '@synod/consensus';
 import { IMAGE_PIECE_BYTES } from '../limits.ts';
-import { atOnce } from '../state/load-steps.ts';
+import type { LoadSteps } from '../state/load-steps.ts';
 import { readSessionId, writeSessionId } from '../state/session-id-codec.ts';
 import { TextMap } from '../state/text-map.ts';
 import {
@@ -142,17 +142,19 @@ export interface SavedIndex {
 }
 
 /** Undefined: the pieces are missing, damaged or of another format. */
-export function readSavedIndex(pieces: Iterable<Uint8Array>): SavedIndex | undefined {
+export function* readSavedIndex(pieces: Iterable<Uint8Array>): LoadSteps<SavedIndex | undefined> {
   let reader: IndexReader | undefined;
   try {
-    for (const piece of pieces)
-      if (reader === undefined) reader = new IndexReader(new ByteReader(piece));
-      else reader.read(new ByteReader(piece));
+    for (const piece of pieces) {
+      if (reader !== undefined) reader.read(new ByteReader(piece));
+      else if (piece.length > 0) reader = new IndexReader(new ByteReader(piece));
+      yield;
+    }
   } catch (error) {
     if (error instanceof MalformedBytes) return undefined;
     throw error;
   }
-  return reader?.finish();
+  return reader && (yield* reader.finish());
 }
 
 class IndexReader {
@@ -188,9 +190,9 @@ class IndexReader {
     }
   }
 
-  finish(): SavedIndex {
+  *finish(): LoadSteps<SavedIndex> {
     const { revision, rowCount, leaseOfKey, sessionOfKey } = this;
-    const index = atOnce(KeyIndex.ofSorted(this.cells, this.addresses.subarray(0, this.keyCount)));
+    const index = yield* KeyIndex.ofSorted(this.cells, this.addresses.subarray(0, this.keyCount));
     return { revision, rowCount, index, leaseOfKey, sessionOfKey };
   }
 }

@@ -47,6 +47,7 @@ import type { ReadonlySortedKeys } from '../order/sorting.ts';
 import { APPLY_LIMITS, type ApplyLimits, ApplyMeter } from '../state/apply-meter.ts';
 import type { Refusal } from '../state/caller.ts';
 import { LaterRelease } from '../state/later-release.ts';
+import type { LoadSteps } from '../state/load-steps.ts';
 import { encodeMeta, META_KEY, readMeta } from '../state/meta-row.ts';
 import type { LeaseChange, StateChanges } from '../state/state-changes.ts';
 import { StateHash } from '../state/state-hash.ts';
@@ -133,7 +134,17 @@ export class CoordinationMachine implements Machine {
   /** The number of restores. A commit that began before a restore does not raise the durable index. */
   private restores = 0;
 
-  constructor(options: MachineOptions) {
+  /** As the constructor, for a thread that has other work. */
+  static *open(options: MachineOptions): LoadSteps<CoordinationMachine> {
+    const machine = new CoordinationMachine(options, 'unloaded');
+    const { backend } = options;
+    machine.requireKnownVersion(backend);
+    machine.load(yield* machine.opened.prepareLoad(backend, backend.cache));
+    machine.durable = machine.applied;
+    return machine;
+  }
+
+  constructor(options: MachineOptions, how?: 'unloaded') {
     this.backend = options.backend;
     this.outputs = options.outputs;
     this.observer = options.observer;
@@ -160,7 +171,7 @@ export class CoordinationMachine implements Machine {
       switchTo: (...words) => this.switchTo(...words),
     };
     this.streams = backend.received && streamsInto(this.restored, backend.received);
-    this.load();
+    if (how === undefined) this.load();
     this.durable = this.applied;
   }
 

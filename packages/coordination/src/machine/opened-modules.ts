@@ -1,6 +1,6 @@
 /** The states of all modules in one machine. A module is opened and loaded after those that it needs. */
 import { assert } from '@synod/consensus';
-import type { Backend, BackendReader } from '../backend/backend.ts';
+import type { Backend, BackendReader, RowCache } from '../backend/backend.ts';
 import type { LoadSteps } from '../state/load-steps.ts';
 import type { StateChanges } from '../state/state-changes.ts';
 import type { StateHash } from '../state/state-hash.ts';
@@ -67,10 +67,12 @@ export class OpenedModules {
   }
 
   /** See `ModuleState.prepareLoad`. */
-  *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+  *prepareLoad(rows: BackendReader, cache?: RowCache): LoadSteps<() => void> {
     const loads: (() => void)[] = [];
     for (const { state } of this.opened.values())
-      loads.push(state.prepareLoad === undefined ? () => state.load() : yield* state.prepareLoad(rows));
+      loads.push(
+        state.prepareLoad === undefined ? () => state.load() : yield* state.prepareLoad(rows, cache),
+      );
     return () => {
       for (const load of loads) load();
     };

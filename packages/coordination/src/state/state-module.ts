@@ -4,7 +4,7 @@
  * docs/extending.md says how to add one.
  */
 import type { ByteReader, ByteWriter, LogIndex } from '@synod/consensus';
-import type { Backend, BackendReader, Table } from '../backend/backend.ts';
+import type { Backend, BackendReader, RowCache, Table } from '../backend/backend.ts';
 import type { ApplyMeter } from './apply-meter.ts';
 import type { Caller, Refusal } from './caller.ts';
 import type { LoadSteps } from './load-steps.ts';
@@ -97,11 +97,12 @@ export interface ModuleState<Command extends StateCommand, Result extends StateR
   /** Replaces the state by that of the backend's rows: at the start, and after a snapshot was restored. */
   load(): void;
   /**
-   * For a module with many rows. Reads the rows of a snapshot that is not in use yet, and changes nothing: clients still read the
+   * For a module with many rows. Reads rows that are not in use yet, and changes nothing: clients may still read the
    * old state. The machine may give up after any step.
+   * @param cache of the same rows
    * @returns what the machine calls in place of `load`, once the backend has these rows
    */
-  prepareLoad?(rows: BackendReader): LoadSteps<() => void>;
+  prepareLoad?(rows: BackendReader, cache?: RowCache): LoadSteps<() => void>;
   /** Called before a commit or snapshot, to write what the module keeps in memory until then. */
   beforeCommit?(): void;
   /** Does as much of the work of `beforeCommit` as fits into a turn of the event loop. @returns how many pieces are left */

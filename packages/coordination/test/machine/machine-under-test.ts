@@ -77,9 +77,9 @@ export class MachineUnderTest {
   }
 
   /** Opens the backend's state without applying the log. */
-  reopen(): void {
+  reopen(create = createMachine): void {
     this.outputs.length = 0;
-    this.machine = this.open();
+    this.machine = this.open(create);
   }
 
   /** Moves the state to another backend by an image in pieces of so many bytes. */
@@ -129,7 +129,7 @@ export class MachineUnderTest {
     }
   }
 
-  private open(): CoordinationMachine {
+  private open(create = createMachine): CoordinationMachine {
     const put = (output: Output): void => void this.outputs.push(output);
     const outputs: MachineOutputs = {
       result: (origin, results) => put({ kind: 'result', origin, results }),
@@ -140,6 +140,6 @@ export class MachineUnderTest {
       authChanged: (change) => put({ kind: 'authChanged', change }),
       restored: () => put({ kind: 'restored' }),
     };
-    return createMachine({ backend: this.backend, outputs, founders: [], applyLimits: this.applyLimits });
+    return create({ backend: this.backend, outputs, founders: [], applyLimits: this.applyLimits });
   }
 }

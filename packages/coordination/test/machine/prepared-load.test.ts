@@ -1,7 +1,8 @@
 /** A member reads a received snapshot in steps, while its clients still read the old state. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eachRow } from '../../src/state/load-steps.ts';
+import { CoordinationMachine } from '../../src/machine/machine.ts';
+import { atOnce, eachRow } from '../../src/state/load-steps.ts';
 import { GROWING_STATES, GrowingMachine } from './growing-states.ts';
 import { MachineUnderTest } from './machine-under-test.ts';
 
@@ -35,6 +36,17 @@ for (const [name, state] of Object.entries(GROWING_STATES)) {
     const [lagging, sender] = [withLot(1), withLot(2)];
     lagging.receive(sender).finish(() => {});
     assertAlike(lagging, sender);
+  });
+
+  test(`${name}: a machine that opens in steps has the state of its store`, () => {
+    const [stored, other] = [withLot(1), withLot(1)];
+    stored.machine.capture().close();
+    stored.reopen((options) => {
+      const steps = CoordinationMachine.open(options);
+      assert.equal(steps.next().done, false);
+      return atOnce(steps);
+    });
+    assertAlike(stored, other);
   });
 
   test(`${name}: a preparation that is given up leaves nothing behind`, () => {

@@ -17,7 +17,7 @@ import type { MemberGroups } from '../engine/groups/member-groups.ts';
 import { STATE_FILE } from '../engine/storage/lmdb-backend.ts';
 import { memberObserver } from './events.ts';
 import { openGroupReplica, type ReplicaOwner } from './open-member-replica.ts';
-import { openBackend } from './storage.ts';
+import { openBackendInSteps } from './storage.ts';
 
 /** Its timeout is the election timeout. */
 const HOSTS_GROUP = question<string, boolean>('hosts-group', 0);
@@ -61,7 +61,7 @@ export function groupSurroundings(parts: GroupHostParts): GroupSurroundings {
     reaches: (member) => member === settings.id || isLinked(member),
     openReplica: (request) => openGroupReplica(parts, request),
     openBackend: (directory) =>
-      openBackend(
+      openBackendInSteps(
         { directory, floorBytes: config.diskFloorBytes, acceptsWrongRows: config.forceNewCluster },
         (warning) => log.warn(warning),
       ),

@@ -2,6 +2,7 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describeDiskError, JOURNAL_DIRECTORY } from '@synod/consensus';
+import { atOnce, type LoadSteps } from '@synod/coordination/state/load-steps.ts';
 import { syncNames } from '@synod/network/files/durable-files.ts';
 import { Damage } from '@synod/runtime/start/damage.ts';
 import { ConfigurationFault, StartFailure } from '@synod/runtime/start/start-failure.ts';
@@ -13,7 +14,7 @@ import type { NodeDisk } from '@synod/runtime/storage/node-disk.ts';
 import { LOCK_FILE, PROCESS_ID_FILE } from '@synod/runtime/storage/node-disk-lock.ts';
 import { LmdbBackend, type LmdbBackendOptions, STATE_FILE } from '../engine/storage/lmdb-backend.ts';
 import { describeStoreDamage, describeStoreError, provesDamage } from '../engine/storage/store-error.ts';
-import { prepareStoreFile } from '../engine/storage/store-file.ts';
+import { prepareStoreFileInSteps } from '../engine/storage/store-file.ts';
 import { finishReplacement } from './replace-identity.ts';
 
 export interface MemberStorage {
@@ -95,9 +96,17 @@ function removeUnfinished(directory: string): void {
 
 /** @throws StartFailure */
 export function openBackend(options: LmdbBackendOptions, warn: (warning: string) => void): LmdbBackend {
+  return atOnce(openBackendInSteps(options, warn));
+}
+
+/** @throws StartFailure */
+export function* openBackendInSteps(
+  options: LmdbBackendOptions,
+  warn: (warning: string) => void,
+): LoadSteps<LmdbBackend> {
   const path = join(options.directory, STATE_FILE);
   try {
-    const mended = prepareStoreFile(path, options.acceptsWrongRows);
+    const mended = yield* prepareStoreFileInSteps(path, options.acceptsWrongRows);
     if (mended !== undefined) warn(`the state in ${path}: ${mended}`);
     return new LmdbBackend(options);
   } catch (error) {

@@ -10,6 +10,7 @@ import type {
 } from '@synod/consensus';
 import type { CoordinationMember, CoordinationMemberParts, MemberEvent } from '@synod/coordination';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
+import type { LoadSteps } from '@synod/coordination/state/load-steps.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
 import type { DiskFloor } from '../../base/disk/disk-floor.ts';
 import type { LmdbBackend } from '../storage/lmdb-backend.ts';
@@ -53,7 +54,7 @@ export interface GroupSurroundings {
   /** Rejects with a message for the operator. */
   readonly openReplica: (request: GroupReplicaRequest) => Promise<Replica>;
   /** @throws with a message for the operator */
-  readonly openBackend: (directory: string) => LmdbBackend;
+  readonly openBackend: (directory: string) => LoadSteps<LmdbBackend>;
   /** These write events to a log, and call `failed` at fatal ones. */
   readonly reportReplica: (log: Log, failed: (reason: string) => void) => (event: ReplicaEvent) => void;
   readonly reportMember: (

@@ -5,9 +5,9 @@ import {
   AgreedTransport,
   BASE_MODULES,
   ConnectedOutputs,
+  CoordinationMachine,
   CoordinationMember,
   callsWithoutState,
-  createMachine,
   MEMBER_CALLER,
   NO_CORRUPTION_CHECKS,
   NOTHING_MEASURED,
@@ -18,6 +18,7 @@ import { forgetAwaitedState, isStateAwaited } from '../storage/replaced-state.ts
 import type { ClusterAccess, GroupSurroundings } from './group-surroundings.ts';
 import type { GroupState, GroupStateOptions } from './groups-api.ts';
 import { driverOf, type GroupDriver, type HostedGroup } from './hosted-group.ts';
+import { inTurns } from './in-turns.ts';
 import { StateCheck } from './state-check.ts';
 
 export async function openStateGroup(
@@ -28,14 +29,17 @@ export async function openStateGroup(
   const { name, directory, transport, signal } = group;
   group.needsMember = options.needsMember;
   group.haveLastCopy = options.haveLastCopy;
-  const backend = around.openBackend(directory);
+  const backend = await inTurns(around.openBackend(directory), signal);
   group.atClose(() => backend.close());
   group.atClose(around.disk.expect(() => backend.pendingBytes));
   const modules = new StateModules([...BASE_MODULES, ...options.modules]);
   const outputs = new ConnectedOutputs();
   const check = around.stateChecks && new StateCheck(name, around.stateChecks, group);
   const observed = check && { observer: check };
-  const machine = createMachine({ backend, outputs, modules, founders: [], ...observed });
+  const machine = await inTurns(
+    CoordinationMachine.open({ backend, outputs, modules, founders: [], ...observed }),
+    signal,
+  );
   const awaitsState = isStateAwaited(directory) && machine.appliedIndex === 0;
   const agreedTransport = new AgreedTransport(transport);
   const events = new EventEmitter();

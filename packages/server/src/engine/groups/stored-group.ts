@@ -1,4 +1,5 @@
 /** Reads a group's files without taking part in it, for a backup at a member that has started without a quorum. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -11,6 +12,7 @@ import {
   StateModules,
 } from '@synod/coordination';
 import { StateBackups } from '@synod/coordination/service/state-backups.ts';
+import { atOnce } from '@synod/coordination/state/load-steps.ts';
 import { NodeDisk } from '@synod/runtime/storage/node-disk.ts';
 import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import { STATE_FILE } from '../storage/lmdb-backend.ts';
@@ -51,7 +53,7 @@ export async function readStoredState(
 ): Promise<(StoredState & { close(): Promise<void> }) | undefined> {
   const directory = groupDirectory(around.dataDirectory, group.name);
   if (!existsSync(join(directory, STATE_FILE)) || isStateAwaited(directory)) return undefined;
-  const backend = around.openBackend(directory);
+  const backend = atOnce(around.openBackend(directory));
   try {
     const modules = new StateModules([...BASE_MODULES, ...options.modules]);
     const machine = createMachine({ backend, outputs: new ConnectedOutputs(), modules, founders: [] });

@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { MalformedBytes } from '@synod/consensus';
 import { type BackendReader, type Row, TABLE } from '@synod/coordination';
 import type { CacheContent, RowCache } from '@synod/coordination/backend/backend.ts';
-import { atOnce, eachRow, type LoadSteps } from '@synod/coordination/state/load-steps.ts';
+import { eachRow, type LoadSteps } from '@synod/coordination/state/load-steps.ts';
 import { crc32 } from '@synod/runtime/checksums/fast-crc.ts';
 import { SPARE_TIME } from '@synod/runtime/time/spare-time.ts';
 import { MIB } from '@synod/runtime/volume/limits.ts';
@@ -23,6 +23,7 @@ import { bytesAt } from './store-pages.ts';
 import { rowSum, SUM_TABLE } from './store-sum.ts';
 
 export const CACHE_FILE = 'state.index';
+const PAUSE = new Uint8Array(0);
 const FRAME_BYTES = 8;
 const END = 0xffff_ffff;
 const NAME = { sum: 0, lastRow: 4, rowCount: 8, end: 16 } as const;
@@ -58,7 +59,7 @@ export class CacheFile implements RowCache {
     let isNamed = false;
     for (const piece of piecesOf(this.path)) {
       if (isNamed) yield piece;
-      else if (!this.hasName(piece)) return;
+      else if (!(yield* this.hasName(piece))) return;
       isNamed = true;
     }
   }
@@ -77,10 +78,18 @@ export class CacheFile implements RowCache {
     await this.work;
   }
 
-  private hasName(name: Buffer): boolean {
+  private *hasName(name: Buffer): Generator<Uint8Array, boolean> {
     if (name.length < NAME.end) return false;
     const named = { end: name.subarray(NAME.end), rowCount: name.readDoubleLE(NAME.rowCount) };
-    return atOnce(nameOf(this.environment(), named))?.equals(name) === true;
+    const steps = nameOf(this.environment(), named);
+    try {
+      for (let step = steps.next(); ; step = steps.next()) {
+        if (step.done === true) return step.value?.equals(name) === true;
+        yield PAUSE;
+      }
+    } finally {
+      steps.return(undefined);
+    }
   }
 
   private async write(content: CacheContent): Promise<boolean> {

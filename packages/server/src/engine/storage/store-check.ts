@@ -3,6 +3,7 @@
  * bounds of nodes, the order of keys, and the list of free pages. Then compares the rows with their checksum.
  */
 import { readSync } from 'node:fs';
+import type { LoadSteps } from '@synod/coordination/state/load-steps.ts';
 import { crc32 } from '@synod/runtime/checksums/fast-crc.ts';
 import { DamagedStore, PAGE, PAGE_FLAG, type StoreMeta, type StoreTree } from './store-pages.ts';
 import { encodeSum, rowSum, SUM_KEY, SUM_TABLE } from './store-sum.ts';
@@ -15,6 +16,7 @@ const BIG = { page: 0, pages: 16, end: 24 } as const;
 /** The most that a node can state. */
 const KEY_BYTES_MAX = 0xffff;
 const WINDOW_BYTES_MAX = 256 * 1024;
+const BYTES_A_STEP = 512 * 1024;
 /** Deeper than any tree that fits on a disk. */
 const DEPTH_MAX = 32;
 /** More than the free pages that a transaction could leave unwritten at the end of the file. */
@@ -29,13 +31,13 @@ interface TreeVisitor {
 }
 
 /** @returns whether the rows match their checksum, if they have one @throws DamagedStore, Error of the file system */
-export function checkStore(descriptor: number, meta: StoreMeta, fileBytes: number): boolean {
+export function* checkStore(descriptor: number, meta: StoreMeta, fileBytes: number): LoadSteps<boolean> {
   expect(meta.lastPage * meta.pageBytes <= fileBytes + UNWRITTEN_BYTES_MAX);
   const pages = new PageWalk(descriptor, meta, fileBytes);
   const rows = new RowCheck();
   const freeLists: Buffer[] = [];
-  pages.walk(meta.rows, rows);
-  pages.walk(meta.free, {
+  yield* pages.walk(meta.rows, rows);
+  yield* pages.walk(meta.free, {
     divider: () => {},
     row: (page, _start, keyEnd, end, list = page.subarray(keyEnd, end)) => freeLists.push(Buffer.from(list)),
   });
@@ -85,6 +87,8 @@ class PageWalk {
   private readonly used: Uint8Array;
   /** By height in the tree: holds the page that is being visited. Large values have the height 0. */
   private readonly windows: PageWindow[] = [];
+  /** Read since the last pause. */
+  private stepBytes = 0;
 
   constructor(descriptor: number, meta: StoreMeta, fileBytes: number) {
     this.descriptor = descriptor;
@@ -97,9 +101,9 @@ class PageWalk {
     );
   }
 
-  walk({ root, depth, rowCount }: StoreTree, visitor: TreeVisitor): void {
+  *walk({ root, depth, rowCount }: StoreTree, visitor: TreeVisitor): LoadSteps {
     expect(depth <= DEPTH_MAX);
-    expect((root === undefined ? 0 : this.visit(root, depth, visitor)) === rowCount);
+    expect((root === undefined ? 0 : yield* this.visit(root, depth, visitor)) === rowCount);
   }
 
   /** A list is a count and that many numbers: a page, 0 for none, or minus a length before the first page of a run. */
@@ -118,7 +122,7 @@ class PageWalk {
   }
 
   /** @returns the number of rows in and below the page */
-  private visit(number: number, height: number, visitor: TreeVisitor): number {
+  private *visit(number: number, height: number, visitor: TreeVisitor): LoadSteps<number> {
     const page = this.read(number, 1, Math.max(1, height));
     const lower = PAGE.end + page.readUInt16LE(PAGE.lower);
     const upper = PAGE.end + page.readUInt16LE(PAGE.upper);
@@ -132,11 +136,14 @@ class PageWalk {
       if (height > 1) {
         // LMDB ignores the first key of a branch.
         if (pointer > PAGE.end) visitor.divider(page, node + NODE.key, keyEnd);
-        rowCount += this.visit(page.readUIntLE(node, 6), height - 1, visitor);
+        rowCount += yield* this.visit(page.readUIntLE(node, 6), height - 1, visitor);
       } else {
         this.visitRow(page, node, keyEnd, visitor);
         rowCount++;
       }
+      if (this.stepBytes < BYTES_A_STEP) continue;
+      this.stepBytes = 0;
+      yield;
     }
     return rowCount;
   }
@@ -165,6 +172,7 @@ class PageWalk {
     const marks = this.used.subarray(first, first + count);
     expect(count > 0 && marks.length === count && !marks.includes(1));
     marks.fill(1);
+    this.stepBytes += count * pageBytes;
     this.windows[height] ??= new PageWindow(this.descriptor);
     const bytes = this.windows[height].bytesAt(first * pageBytes, count * pageBytes);
     expect(bytes.readBigUInt64LE(PAGE.number) === BigInt(first) && bytes[PAGE.flags] === kind);

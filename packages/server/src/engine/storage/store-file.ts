@@ -4,6 +4,7 @@
  * losing data.
  */
 import { closeSync, constants, fstatSync, fsyncSync, ftruncateSync, openSync, writeSync } from 'node:fs';
+import { atOnce, type LoadSteps } from '@synod/coordination/state/load-steps.ts';
 import { checkStore } from './store-check.ts';
 import { bytesAt, DamagedStore, KNOWS_LAYOUT, META_BYTES, readMetas, type StoreMeta } from './store-pages.ts';
 
@@ -17,11 +18,18 @@ const WRONG_ROWS = 'its rows do not match their checksum';
  * @returns what was repaired, to complete a sentence about the file
  * @throws DamagedStore, Error of the file system
  */
-export function prepareStoreFile(path: string, acceptsWrongRows = false): string | undefined {
+export function prepareStoreFile(path: string): string | undefined {
+  return atOnce(prepareStoreFileInSteps(path));
+}
+
+export function* prepareStoreFileInSteps(
+  path: string,
+  acceptsWrongRows = false,
+): LoadSteps<string | undefined> {
   const descriptor = openExisting(path);
   if (descriptor === undefined) return undefined;
   try {
-    return KNOWS_LAYOUT ? prepare(descriptor, acceptsWrongRows) : undefined;
+    return KNOWS_LAYOUT ? yield* prepare(descriptor, acceptsWrongRows) : undefined;
   } finally {
     closeSync(descriptor);
   }
@@ -36,7 +44,7 @@ function openExisting(path: string): number | undefined {
   }
 }
 
-function prepare(descriptor: number, acceptsWrongRows: boolean): string | undefined {
+function* prepare(descriptor: number, acceptsWrongRows: boolean): LoadSteps<string | undefined> {
   const { size } = fstatSync(descriptor);
   const metas = readMetas(descriptor);
   const [newest, older] = metas
@@ -54,7 +62,7 @@ function prepare(descriptor: number, acceptsWrongRows: boolean): string | undefi
     ftruncateSync(descriptor, 0);
     return undefined;
   }
-  const matchesSum = checkStore(descriptor, newest, size);
+  const matchesSum = yield* checkStore(descriptor, newest, size);
   if (!matchesSum && !acceptsWrongRows) throw new DamagedStore(WRONG_ROWS);
   const accepted = matchesSum ? undefined : `${WRONG_ROWS}, and --force-new-cluster takes them as they are`;
   if (size < usedBytes) ftruncateSync(descriptor, usedBytes);
