@@ -15,7 +15,14 @@ import { SYSTEM_CLOCK, type Timer, type TimerClock } from '@synod/network/timers
 import { ETCD_ERRORS } from './calls/error-table.ts';
 import { requiresLeader } from './calls/etcd-context.ts';
 import { ELECTION_TIMEOUTS_WITHOUT_LEADER, SEND_ON_INTERVAL_MS } from './calls/limits.ts';
-import type { CallMetadata, FailingCall, RpcMethod, RpcTable, UnaryCall } from './calls/rpc.ts';
+import type {
+  CallMetadata,
+  FailingCall,
+  RpcMethod,
+  RpcTable,
+  StreamCall,
+  StreamListener,
+} from './calls/rpc.ts';
 import { CatchingUp, type CatchingUpParts, needsCurrentState, sendOn } from './catching-up.ts';
 import { WaitingStream } from './waiting-stream.ts';
 
@@ -121,10 +128,10 @@ export class StartGate implements LeaderListener {
   }
 
   /** For a member that serves. The calls that it refuses anyway go on, and so does a sign-in that may be local (A16). */
-  private waitsForSnapshot(path: string, call: UnaryCall): boolean {
+  private waitsForSnapshot(path: string, call: CallMetadata, message: Uint8Array): boolean {
     if (!this.catchingUp.isBehind() || this.service.isLearner) return false;
     if (!this.service.hasLeader && (requiresLeader(call) || path === RPC.authenticate.path)) return false;
-    return needsCurrentState(path, call.message);
+    return needsCurrentState(path, message);
   }
 
   private held(path: string, method: RpcMethod): RpcMethod {
@@ -133,7 +140,7 @@ export class StartGate implements LeaderListener {
       return {
         kind: 'unary',
         handler: (call) => {
-          if (this.isOpen && !this.waitsForSnapshot(path, call)) {
+          if (this.isOpen && !this.waitsForSnapshot(path, call, call.message)) {
             handler(call);
             return;
           }
@@ -155,13 +162,26 @@ export class StartGate implements LeaderListener {
     return {
       kind: 'stream',
       open: (call) => {
-        if (this.isOpen) return open(call);
+        if (this.isOpen) return path === RPC.rangeStream.path ? this.heldRange(call, open) : open(call);
         const stream = new WaitingStream(call);
         if (requiresLeader(call) && sendsAway(call)) return stream;
         this.wait((how) => stream.serve(() => (how === 'serve' ? open(call) : void sendOn(path, call))));
         return stream;
       },
     };
+  }
+
+  /** A RangeStream waits as a Range does. Its request comes after the call has begun. */
+  private heldRange(call: StreamCall, open: (call: StreamCall) => StreamListener): StreamListener {
+    if (!this.catchingUp.isBehind()) return open(call);
+    const { path } = RPC.range;
+    const stream = new WaitingStream(call, (request) => {
+      const release: Release = (how) =>
+        stream.serve(() => (how === 'serve' ? open(call) : void sendOn(path, call)));
+      if (this.waitsForSnapshot(path, call, request)) this.wait(release);
+      else release('serve');
+    });
+    return stream;
   }
 }
 

@@ -18,6 +18,7 @@ import type { StreamCall, StreamListener } from './calls/rpc.ts';
 /** A stream that cannot be served yet, because its caller is still being identified or the member is starting. */
 export class WaitingStream implements StreamListener {
   private readonly call: StreamCall;
+  private readonly onFirstMessage: ((bytes: Uint8Array) => void) | undefined;
   private listener: StreamListener | undefined = undefined;
   /** Messages that arrived before there was a listener. */
   private early: Uint8Array[] = [];
@@ -25,8 +26,9 @@ export class WaitingStream implements StreamListener {
   /** Nothing is passed on or sent any more. Monotonic. */
   private isOver = false;
 
-  constructor(call: StreamCall) {
+  constructor(call: StreamCall, onFirstMessage?: (bytes: Uint8Array) => void) {
     this.call = call;
+    this.onFirstMessage = onFirstMessage;
   }
 
   /** Called once. Opens the stream, unless it is over by now. `open` returns `undefined` if it failed the call. */
@@ -46,8 +48,10 @@ export class WaitingStream implements StreamListener {
   onMessage(bytes: Uint8Array): void {
     if (this.listener !== undefined) this.listener.onMessage(bytes);
     else if (this.isOver) return;
-    else if (this.early.length < MESSAGES_WAITING_MAX) this.early.push(bytes);
-    else {
+    else if (this.early.length < MESSAGES_WAITING_MAX) {
+      this.early.push(bytes);
+      if (this.early.length === 1) this.onFirstMessage?.(bytes);
+    } else {
       this.isOver = true;
       this.early = [];
       this.call.fail(STATUS.resourceExhausted, 'etcdserver: too many requests');

@@ -11,6 +11,7 @@ import { FakeService } from './fake-service.ts';
 const RANGE = '/etcdserverpb.KV/Range';
 const PUT = '/etcdserverpb.KV/Put';
 const WATCH = '/etcdserverpb.Watch/Watch';
+const RANGE_STREAM = '/etcdserverpb.KV/RangeStream';
 const STATUS = '/etcdserverpb.Maintenance/Status';
 
 function starting(options = {}) {
@@ -30,6 +31,7 @@ function starting(options = {}) {
       [RANGE, answers('range')],
       [PUT, answers('put')],
       [STATUS, answers('status')],
+      [RANGE_STREAM, { kind: 'stream', open: () => listener }],
       [WATCH, { kind: 'stream', open: () => listener }],
     ]),
   );
@@ -40,8 +42,8 @@ function starting(options = {}) {
     method.handler(made);
     return made;
   };
-  const openStream = (made = new FakeStreamCall({})): StreamListener => {
-    const method = methods.get(WATCH)!;
+  const openStream = (made = new FakeStreamCall({}), path = WATCH): StreamListener => {
+    const method = methods.get(path)!;
     assert.ok(method.kind === 'stream');
     return method.open(made);
   };
@@ -184,4 +186,14 @@ test('calls and streams that wait since the start are sent on when a snapshot be
   gate.open();
   assert.deepEqual([put.answer, stream.status], [`14 ${CATCHING_UP_TEXT}`, `14 ${CATCHING_UP_TEXT}`]);
   assert.deepEqual(told, []);
+});
+
+test('a RangeStream is sent on during a long snapshot, unless it is serializable', (context) => {
+  const { told, openStream, pass } = takingSnapshot(context);
+  const [linearizable, serializable] = [new FakeStreamCall({}), new FakeStreamCall({})];
+  openStream(linearizable, RANGE_STREAM).onMessage(new Uint8Array());
+  openStream(serializable, RANGE_STREAM).onMessage(Uint8Array.of(0x38, 1));
+  assert.deepEqual([told, linearizable.status], [['message 56'], undefined]);
+  pass(1_100);
+  assert.deepEqual([told.length, linearizable.status], [1, `14 ${CATCHING_UP_TEXT}`]);
 });
