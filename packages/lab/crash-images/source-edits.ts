@@ -26,6 +26,10 @@ export const SMALL_LIMITS: readonly SourceEdit[] = [
 
 /** By workload. */
 export const WORKLOAD_EDITS: Readonly<Record<string, readonly SourceEdit[]>> = {
+  // In a small store, the background sync also covers the last rows, and would hide a missing final sync.
+  cluster: [
+    { file: 'storage/lmdb-environment.ts', find: 'syncAhead(this.path)', replacement: 'Promise.resolve()' },
+  ],
   'cluster-with-files': [
     { file: 'machine/machine.ts', find: 'this.clusterVersion >= STREAMS_VERSION', replacement: 'false' },
   ],
