@@ -1,3 +1,4 @@
+/** A group opens beside the member's other work, and stops when it is closed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inTurns } from '../../src/engine/groups/in-turns.ts';

@@ -217,11 +217,19 @@ test('a received store has full pages and a checksum, and counts as missing once
   const bytes = readFileSync(path);
   assert.ok(bytes.length < 1.1 * 25_000 * 202, `${bytes.length}`);
   assert.equal(prepareStoreFile(path), undefined);
-  writeFileSync(
-    path,
-    bytes.fill('w', bytes.indexOf('vvvv', bytes.length >>> 1), bytes.indexOf('vvvv', bytes.length >>> 1) + 1),
-  );
-  const second = new LmdbBackend({ directory });
-  assert.equal(second.received.open(5), undefined);
-  await second.close();
+  const inRow = bytes.indexOf('vvvv', bytes.length >>> 1);
+  for (const [from, to] of [
+    [inRow, inRow + 1],
+    [0, 4096],
+    [4096, 8192],
+  ]) {
+    writeFileSync(path, Buffer.from(bytes).fill('w', from, to));
+    const second = new LmdbBackend({ directory });
+    assert.deepEqual(
+      [second.received.open(5), second.received.open(5)],
+      [undefined, undefined],
+      `at ${from}`,
+    );
+    await second.close();
+  }
 });

@@ -77,7 +77,10 @@ export class LmdbReceivedStores implements ReceivedStores {
     if (!this.kept.has(index)) return undefined;
     const path = this.pathOf(index);
     const environment = this.kept.get(index) ?? onDisk(path, () => openIfSound(path));
-    if (environment === undefined) return undefined;
+    if (environment === undefined) {
+      this.kept.delete(index);
+      return undefined;
+    }
     this.kept.set(index, environment);
     return {
       rows: () => environment,
@@ -108,12 +111,13 @@ export class LmdbReceivedStores implements ReceivedStores {
   }
 }
 
+/** Removes a damaged store. A repair would go back to an earlier commit, which lacks rows. */
 function openIfSound(path: string): LmdbEnvironment | undefined {
   try {
-    prepareStoreFile(path);
+    if (prepareStoreFile(path) === undefined) return new LmdbEnvironment(path);
   } catch (error) {
-    if (error instanceof DamagedStore) return undefined;
-    throw error;
+    if (!(error instanceof DamagedStore)) throw error;
   }
-  return new LmdbEnvironment(path);
+  removeEnvironment(path);
+  return undefined;
 }
