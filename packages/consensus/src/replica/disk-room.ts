@@ -40,6 +40,11 @@ export class DiskRoom {
     return this.refusalAbove(0, path, sizeBytes, unwrittenBytes);
   }
 
+  /** A transfer to another member must take no more room, or the owner would soon refuse writes. */
+  get isNearFloor(): boolean {
+    return this.floorBytes > 0 && this.freeBytes < STREAM_FLOOR_FACTOR * this.floorBytes;
+  }
+
   /** For what the sender's store has grown by during a stream. The store keeps that size, so it must stay well above the floor. */
   refusalOfGrowth(heldBytes: number): DiskError | undefined {
     if (heldBytes <= SNAPSHOT_WINDOW_BYTES) return undefined;

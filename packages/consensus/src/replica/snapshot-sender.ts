@@ -113,6 +113,8 @@ export class SnapshotSender {
   readonly served = new Map<MemberId, LogIndex>();
   /** A stream has cost more disk than a file would. Until a transfer succeeds, files are sent if they fit. */
   private prefersFiles = false;
+  /** By how much the store had grown when a stream was given up for lack of room. Each further try would add as much. */
+  private refusedGrowthBytes = 0;
   /** Files that were given up since the last transfer that succeeded. */
   private failures = 0;
   /** No file is made until these have passed. */
@@ -275,8 +277,10 @@ export class SnapshotSender {
     if (file?.stream === undefined) return;
     const { heldBytes, readBytes } = file.stream;
     const error = this.ports.room.refusalOfGrowth(heldBytes);
-    if (error !== undefined) this.giveUp(file, { kind: 'disk', error });
-    else if (heldBytes > Math.max(readBytes, STREAM_HELD_BYTES_MAX)) {
+    if (error !== undefined) {
+      this.refusedGrowthBytes = heldBytes;
+      this.giveUp(file, { kind: 'disk', error });
+    } else if (heldBytes > Math.max(readBytes, STREAM_HELD_BYTES_MAX)) {
       this.prefersFiles = true;
       if (!this.sendsStreams) this.finish(transfer, NO_INDEX);
     }
@@ -354,7 +358,14 @@ export class SnapshotSender {
   }
 
   private beginStream(transfer: Transfer): void {
-    const captured = this.isPaused ? undefined : this.ports.capture();
+    if (this.isPaused) return;
+    const error = this.ports.room.refusalOfGrowth(this.refusedGrowthBytes);
+    if (error !== undefined) {
+      this.giveUp(undefined, { kind: 'disk', error });
+      return;
+    }
+    this.refusedGrowthBytes = 0;
+    const captured = this.ports.capture();
     if (captured === undefined) return;
     if (captured.meta.index < transfer.atLeast) captured.image.close();
     else this.assign(transfer, { ...this.newFile(captured.meta), stream: new ImageStream(captured.image) });

@@ -55,12 +55,13 @@ export function shouldPersist(
   facts: TrimmingFacts,
   persistedIndex: number,
   options: TrimmingOptions,
+  neededAfter?: number,
 ): boolean {
   const appliedSince = facts.appliedIndex - Math.max(persistedIndex, facts.trimmedIndex);
   if (appliedSince >= options.snapshotCount) return true;
   if (facts.logBytes <= options.logBytesMax && facts.journalBytes <= JOURNAL_BYTES_MAX) return false;
   // The log is too large. A persist is still only worthwhile if it allows a trim.
-  return appliedSince > 0 && trimTarget(facts, facts.appliedIndex, undefined, options) > facts.trimmedIndex;
+  return appliedSince > 0 && trimTarget(facts, facts.appliedIndex, neededAfter, options) > facts.trimmedIndex;
 }
 
 /**
@@ -119,7 +120,8 @@ export class LogTrimmer {
   consider(): void {
     if (this.persisting || this.stopped || this.isFarFromLimits || this.isPaused) return;
     const facts = this.facts();
-    if (!shouldPersist(facts, this.persistedIndex, this.ports.options) || this.awaitsLaggard(facts)) return;
+    const isDue = shouldPersist(facts, this.persistedIndex, this.ports.options, this.neededAfter(facts));
+    if (!isDue || this.awaitsLaggard(facts)) return;
     this.persisting = true;
     this.persistedIndex = facts.appliedIndex;
     this.pauseEndMs = this.ports.clock.nowMs() + (this.ports.options.persistPauseMs ?? 0);
@@ -169,14 +171,14 @@ export class LogTrimmer {
 
   /** A member that has just got its snapshot still needs the entries that came meanwhile. Else it would need the next snapshot. */
   private neededAfter({ trimmedIndex }: TrimmingFacts): number | undefined {
-    const { core, snapshots } = this.ports;
+    const { core, room, snapshots } = this.ports;
     const needs: number[] = snapshots.neededAfter === undefined ? [] : [snapshots.neededAfter];
     for (const { id, matchIndex } of core.status().progress) {
       const index = snapshots.served.get(id);
       if (index !== undefined && Math.max(index, matchIndex) >= trimmedIndex)
         needs.push(Math.max(index, matchIndex));
     }
-    return needs.length === 0 ? undefined : Math.min(...needs);
+    return needs.length === 0 || room.isNearFloor ? undefined : Math.min(...needs);
   }
 
   private trimTo(target: number): void {

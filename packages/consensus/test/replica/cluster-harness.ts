@@ -68,6 +68,7 @@ export interface Member {
 }
 
 export class Cluster {
+  floorBytes = 0;
   readonly random: () => number;
   readonly members: Member[];
   nowMs = 0;
@@ -140,6 +141,7 @@ export class Cluster {
         trimming: this.options.trimming ?? {},
         ...(this.options.isThrifty && { thriftyTimer: (job) => this.atNextTick.push(() => defer(job)) }),
         awaitsState: member.hasLostState && member.machine.appliedIndex === 0,
+        floorBytes: () => this.floorBytes,
         mayGiveState: () => member.givesState,
         identity: {
           protocol: this.options.protocol ?? 'raft',

@@ -132,6 +132,34 @@ for (const protocol of ['raft', 'paxos'] as const) {
     assert.deepEqual([leader.machine.openImages, laggard.machine.arrivals], [0, 0]);
   });
 
+  withStreams(`${protocol}: near the floor, a stream that has grown the store is not tried again`, (t) => {
+    const { cluster, leader, laggard } = laggingCluster(protocol, LARGE);
+    t.mock.method(leader.disk, 'freeBytes', () => 2 ** 30);
+    const captures = t.mock.method(leader.machine, 'capture');
+    loseChunks(cluster, () => true);
+    cluster.start(laggard);
+    cluster.tick(8);
+    [cluster.floorBytes, leader.machine.heldBytes] = [0.9 * 2 ** 30, SNAPSHOT_WINDOW_BYTES + 1];
+    cluster.tick(1);
+    [cluster.loses, leader.machine.heldBytes] = [() => false, 0];
+    cluster.tick(80);
+    assert.equal(captures.mock.callCount(), 1);
+    cluster.floorBytes = 0;
+    cluster.tick(200);
+    assertSameState(laggard, leader);
+  });
+
+  withStreams(`${protocol}: near the floor, no log is kept for a receiver`, (t) => {
+    const { cluster, leader, laggard } = laggingCluster(protocol);
+    cluster.start(laggard);
+    cluster.tick(10);
+    cluster.crash(laggard);
+    t.mock.method(leader.disk, 'freeBytes', () => 2 ** 30);
+    cluster.floorBytes = 0.9 * 2 ** 30;
+    run(cluster, 1, 50);
+    assert(leader.replica!.status().trimmedIndex > laggard.machine.appliedIndex);
+  });
+
   withStreams(
     `${protocol}: the log is kept for a receiver that restarts after its stream, but not for ever`,
     () => {

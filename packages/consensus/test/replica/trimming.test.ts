@@ -30,6 +30,7 @@ test('the state is persisted after a number of entries', () => {
 test('a log that takes too much memory is trimmed earlier, if that frees any', () => {
   const large = facts({ appliedIndex: 50, lastIndex: 50, logBytes: 20_000 });
   assert.equal(shouldPersist(large, 0, OPTIONS), true);
+  assert.equal(shouldPersist(large, 0, OPTIONS, 0), false, 'a receiver of a snapshot needs all of it');
   const unapplied = facts({ appliedIndex: 1, lastIndex: 1_000, logBytes: 20_000 });
   assert.equal(shouldPersist(unapplied, 0, OPTIONS), false);
 });
