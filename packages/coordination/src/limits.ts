@@ -30,10 +30,10 @@ export const WATCH_LIMITS: WatchLimits = {
   bytesHeldMax: 32 * 1024 * 1024,
 };
 
-/** After a compaction, the sweep waits up to this time for watchers that are behind. */
-export const SWEEP_WAIT_MS = 30_000;
-/** The same if somebody waits for the space. */
-export const URGENT_SWEEP_WAIT_MS = 1_000;
+/** After a compaction, the sweep waits up to this time for all watchers that are behind. */
+export const SWEEP_WAIT_MS = 1_000;
+/** The same for those whose clients are not the cause, unless the member needs the space. */
+export const SWEEP_WAIT_FOR_PROMPT_MS = 30_000;
 
 /** So many events for watchers of znodes count as one key of `APPLY_LIMITS`. Shorter turns would take more writes to sockets. */
 export const ZNODE_EVENTS_A_KEY = 64;
@@ -92,6 +92,8 @@ export const IMAGE_PIECE_BYTES = 64 * 1024;
 
 /** A start builds the index of fewer rows in about a fifth of a second, so it is not saved. */
 export const SAVED_INDEX_ROWS_MIN = 200_000;
+/** No save begins for this time after one that has failed, or after two compactions within it. The next compaction would void the save. */
+export const SAVED_INDEX_BACK_OFF_MS = 60_000;
 
 /** Uncommitted rows in the backend that cause a commit at the next tick. */
 export const COMMIT_ROWS = 5_000;

@@ -20,6 +20,7 @@ export const SMALL_LIMITS: readonly SourceEdit[] = [
   limit('coordination/src/limits.ts', 'SWEEP_ROWS_A_TURN', 2),
   limit('coordination/src/limits.ts', 'SAVED_INDEX_ROWS_MIN', 4),
   limit('member/index-saver.ts', 'TIME_SHARE', 1),
+  limit('coordination/src/limits.ts', 'SAVED_INDEX_BACK_OFF_MS', 0),
   limit('storage/commit-parts.ts', 'COMMIT_PART_ROWS', 16),
   limit('storage/lmdb-environment.ts', 'FILL_ROWS', 32),
 ];

@@ -11,31 +11,33 @@ const UNSAVED_SHARE = 1 / 8;
 /** Saves take at most this share of the thread's time, or ten times as much of a thread that clients leave quiet. */
 const TIME_SHARE = 1 / 100;
 const QUIET_FACTOR = 10;
-/** A save counts as at least this long. So one that fails at once is not repeated at every tick. */
-const SAVE_MS_MIN = 50;
 
 export interface IndexSaverParts {
-  readonly machine: Pick<CoordinationMachine, 'indexSaving' | 'isSettled' | 'persist'>;
+  readonly machine: Pick<CoordinationMachine, 'compactRevision' | 'indexSaving' | 'isSettled' | 'persist'>;
   readonly backend: Pick<Backend, 'cache'>;
   readonly clock: Pick<Clock, 'nowMs' | 'isQuiet'>;
-  readonly paces: Pick<MemberPaces, 'savedIndexRowsMin' | 'sweepRowsATurn'>;
+  readonly paces: Pick<MemberPaces, 'savedIndexBackOffMs' | 'savedIndexRowsMin' | 'sweepRowsATurn'>;
 }
 
 export class IndexSaver {
   private readonly parts: IndexSaverParts;
   private isSaving = false;
   private lastSave = { endMs: Number.NEGATIVE_INFINITY, spentMs: 0 };
+  private lastCompaction: { readonly revision: number; readonly atMs: number };
+  private backOffEndMs = Number.NEGATIVE_INFINITY;
   private hasDiscarded = false;
   private stopped = false;
 
   constructor(parts: IndexSaverParts) {
     this.parts = parts;
+    this.lastCompaction = { revision: parts.machine.compactRevision, atMs: Number.NEGATIVE_INFINITY };
   }
 
   tick(): void {
     const { machine, backend, paces } = this.parts;
     const { cache } = backend;
     if (cache === undefined || this.isSaving || this.stopped) return;
+    if (machine.compactRevision !== this.lastCompaction.revision) this.noteCompaction();
     const { rowCount, savedRowCount, beginImage } = machine.indexSaving;
     // An outdated index takes room, and has the names of deleted keys.
     if (savedRowCount === 0 && !this.hasDiscarded) cache.discard();
@@ -54,10 +56,17 @@ export class IndexSaver {
     this.stopped = true;
   }
 
+  private noteCompaction(): void {
+    const atMs = this.parts.clock.nowMs();
+    const { savedIndexBackOffMs } = this.parts.paces;
+    if (atMs - this.lastCompaction.atMs < savedIndexBackOffMs) this.backOffEndMs = atMs + savedIndexBackOffMs;
+    this.lastCompaction = { revision: this.parts.machine.compactRevision, atMs };
+  }
+
   private get isPaused(): boolean {
     const { clock } = this.parts;
     const share = TIME_SHARE * (clock.isQuiet?.() === true ? QUIET_FACTOR : 1);
-    return clock.nowMs() < this.lastSave.endMs + this.lastSave.spentMs / share;
+    return clock.nowMs() < Math.max(this.backOffEndMs, this.lastSave.endMs + this.lastSave.spentMs / share);
   }
 
   /** The backend has committed exactly the rows of the image. */
@@ -77,9 +86,10 @@ export class IndexSaver {
     };
     cache.save(content, (isSaved) => {
       if (isSaved) image.noteSaved();
+      else this.backOffEndMs = clock.nowMs() + paces.savedIndexBackOffMs;
       this.isSaving = false;
       this.hasDiscarded = false;
-      this.lastSave = { endMs: clock.nowMs(), spentMs: Math.max(spentMs, SAVE_MS_MIN) };
+      this.lastSave = { endMs: clock.nowMs(), spentMs };
     });
   }
 }

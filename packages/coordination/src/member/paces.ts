@@ -8,6 +8,7 @@ import {
   DELETED_ROWS_A_TURN,
   LEASE_CHECKPOINT_INTERVAL_MS,
   LEASE_EXPIRIES_A_BATCH,
+  SAVED_INDEX_BACK_OFF_MS,
   SAVED_INDEX_ROWS_MIN,
   SWEEP_ROWS_A_TURN,
   WATCH_CATCH_UP_ROWS_A_TURN,
@@ -29,6 +30,7 @@ export interface MemberPaces {
   readonly sweepRowsATurn: number;
   /** The index of a keyspace with fewer rows is not saved. */
   readonly savedIndexRowsMin: number;
+  readonly savedIndexBackOffMs: number;
   readonly commitRows: number;
   readonly commitIntervalMs: number;
   /** Entries wait while the rows of so many commits are not written. Undefined: they never wait. */
@@ -46,6 +48,7 @@ export const SHIPPED_PACES: MemberPaces = {
   deletedRowsATurn: DELETED_ROWS_A_TURN,
   sweepRowsATurn: SWEEP_ROWS_A_TURN,
   savedIndexRowsMin: SAVED_INDEX_ROWS_MIN,
+  savedIndexBackOffMs: SAVED_INDEX_BACK_OFF_MS,
   commitRows: COMMIT_ROWS,
   commitIntervalMs: COMMIT_INTERVAL_MS,
   stallTicks: 3,

@@ -1,7 +1,7 @@
 /** Background work of a member: commits the state, writes the rows of large deletions, removes compacted rows and saves the index. */
 import type { Clock } from '@synod/consensus';
 import type { Backend } from '../backend/backend.ts';
-import { COMMIT_BYTES, SWEEP_HELD_AT_COMMITS, SWEEP_WAIT_MS, URGENT_SWEEP_WAIT_MS } from '../limits.ts';
+import { COMMIT_BYTES, SWEEP_HELD_AT_COMMITS, SWEEP_WAIT_FOR_PROMPT_MS, SWEEP_WAIT_MS } from '../limits.ts';
 import type { CoordinationMachine } from '../machine/machine.ts';
 import type { StoreBacklog } from '../machine/machine-api.ts';
 import type { MemberMeasurements } from '../service/member-measurements.ts';
@@ -126,8 +126,9 @@ export class Upkeep implements StoreBacklog {
   releaseHistory(): void {
     const nowMs = this.parts.clock.nowMs();
     const sinceMs = this.watchersAwaitedSinceMs ?? nowMs;
-    const isOverdue = nowMs - sinceMs >= (this.reclaiming.length > 0 ? URGENT_SWEEP_WAIT_MS : SWEEP_WAIT_MS);
-    if (this.parts.hub?.releaseHistory(isOverdue) === false) this.watchersAwaitedSinceMs = sinceMs;
+    const isOverdue = this.isUrgent || nowMs - sinceMs >= SWEEP_WAIT_FOR_PROMPT_MS;
+    const awaited = nowMs - sinceMs < SWEEP_WAIT_MS ? 'all' : isOverdue ? 'none' : 'prompt';
+    if (this.parts.hub?.releaseHistory(awaited) === false) this.watchersAwaitedSinceMs = sinceMs;
     else if (this.watchersAwaitedSinceMs !== undefined) {
       this.watchersAwaitedSinceMs = undefined;
       this.beginSweep();

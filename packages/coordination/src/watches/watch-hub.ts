@@ -93,17 +93,18 @@ export class WatchHub {
   }
 
   /**
-   * Gives the compacted history to the sweep, unless a watcher still needs some of it.
-   * @param isOverdue such watchers are ended instead
+   * Gives the compacted history to the sweep, unless a watcher that is awaited still needs some of it.
+   * @param awaited `prompt`: those that the hub has delayed, or whose client is in the middle of a large revision
    * @returns whether the sweep has all
    */
-  releaseHistory(isOverdue: boolean): boolean {
+  releaseHistory(awaited: 'all' | 'prompt' | 'none'): boolean {
     const { keptRevision, compactRevision } = this.history;
     // A watcher at the compact revision may need the previous records.
     const isNeeded = (revision: Revision): boolean => !this.isGone(revision) && revision <= compactRevision;
-    if (keptRevision < compactRevision && !isOverdue)
-      for (const { behind, isPaused, storedRevision } of this.streams) {
-        if (isPaused && storedRevision !== undefined && isNeeded(storedRevision)) return false;
+    if (keptRevision < compactRevision && awaited !== 'none')
+      for (const { behind, isPaused, largeRevision } of this.streams) {
+        if (largeRevision !== undefined && isNeeded(largeRevision)) return false;
+        if (isPaused && awaited === 'prompt') continue;
         for (const { nextRevision } of behind) if (isNeeded(nextRevision)) return false;
       }
     this.history.release();
@@ -342,8 +343,8 @@ export class WatchHub {
       watcher.nextRevision = toRevision(revision + 1);
       if (revision === this.revision) this.catchesUp(watcher);
       else this.ready.add(stream);
-      if (audience!.events === undefined) stream.storedRevision = revision;
       if (events.length > 0) stream.sink.events(watcher.id, this.revision, events);
+      if (stream.isPaused) stream.largeRevision = revision;
     }
     this.isTelling = false;
     if (large.isEmpty || (large.isIdle && large.isWanted)) this.dissolveLarge();

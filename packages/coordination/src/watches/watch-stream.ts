@@ -28,8 +28,8 @@ export class HubStream {
   readonly watchers = new Map<number, HubWatcher>();
   /** The watchers that are behind. Written by the hub only. */
   readonly behind = new Set<HubWatcher>();
-  /** The last large revision whose events the sink had to read from the history. Written by the hub only. */
-  storedRevision: Revision | undefined;
+  /** The large revision at which the stream has paused. The sink may still read its events from the history. */
+  largeRevision: Revision | undefined;
   /** While true, nothing is delivered. Written by `pause`, `resume` and `close` only. */
   isPaused = false;
   /** The next id to try. Monotonic, so that ids are reused as late as possible. */
@@ -115,6 +115,7 @@ export class HubStream {
   resume(): void {
     if (!this.isPaused) return;
     this.isPaused = false;
+    this.largeRevision = undefined;
     this.owner.resumed(this);
     this.reportProgress();
   }

@@ -36,8 +36,8 @@ class Saving {
   private saver = this.newSaver();
   private nowMs = 0;
 
-  work(jobs: number): void {
-    this.nowMs += 60_000;
+  work(jobs: number, afterMs = 60_000): void {
+    this.nowMs += afterMs;
     this.saver.tick();
     for (let job = 0; job < jobs; job++) this.jobs.shift()?.();
   }
@@ -68,7 +68,7 @@ class Saving {
   }
 
   private newSaver(): IndexSaver {
-    const paces = { savedIndexRowsMin: 1, sweepRowsATurn: 1 };
+    const paces = { savedIndexBackOffMs: 60_000, savedIndexRowsMin: 1, sweepRowsATurn: 1 };
     return new IndexSaver({ ...this.subject, clock: { nowMs: () => this.nowMs }, paces });
   }
 }
@@ -131,4 +131,20 @@ test('a compaction removes the saved index, and the next one is saved after its 
   saving.subject.machine.sweep(100);
   saving.work(100);
   assert.ok(saving.restartAndCompare());
+});
+
+test('no index is saved between frequent compactions', (t) => {
+  const saving = new Saving();
+  const saves = t.mock.method(saving.subject.backend.cache, 'save');
+  const savesIn = (seconds: number, compactsEvery: number): number => {
+    saves.mock.resetCalls();
+    for (let second = 0; second < seconds; second++) {
+      saving.subject.run(put(1));
+      if (second % compactsEvery === 0) saving.compact(0, 1_000);
+      saving.work(1_000, 1_000);
+    }
+    return saves.mock.callCount();
+  };
+  for (let at = 0; at < 1_000; at++) saving.subject.run(put(at));
+  assert.deepEqual([savesIn(600, 5), savesIn(600, 120)], [1, 5]);
 });

@@ -69,7 +69,7 @@ test('C18 a watcher that does not read keeps nobody from the space', async (t) =
   stream.pause();
   await Promise.all([put('a'), put('a')]);
   await compact(service.revision);
-  await new Promise<void>((resolve) => service.reclaim(resolve));
+  await new Promise<void>((resolve) => service.reclaim(resolve, true));
   stream.resume();
   await until(() => seen.ended === 1);
   assert.equal(seen.events, 0);

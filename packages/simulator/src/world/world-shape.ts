@@ -79,6 +79,7 @@ export function drawShape(random: SeededRandom, options: ShapeOptions): WorldSha
       deletedRowsATurn: 1,
       sweepRowsATurn: random.pick([5, 100]),
       savedIndexRowsMin: 10,
+      savedIndexBackOffMs: 500,
       commitRows: random.pick([20, 5_000]),
       commitIntervalMs: random.pick([500, 1_000, 4_000]),
     },

@@ -49,7 +49,13 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('decline' as const), stream }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('cancel' as const), stream, id: fc.nat(6) }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('compact' as const), back: fc.nat(6) }) },
-  { weight: 1, arbitrary: fc.record({ kind: fc.constant('release' as const), isOverdue: fc.boolean() }) },
+  {
+    weight: 1,
+    arbitrary: fc.record({
+      kind: fc.constant('release' as const),
+      awaited: fc.constantFrom('all', 'prompt', 'none' as const),
+    }),
+  },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('progress' as const), stream, id: fc.nat(6) }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('progressOfAll' as const), stream }) },
   {
@@ -101,7 +107,7 @@ function run(world: WatchWorld, each: Step): void {
       world.compact(history.revision - each.back);
       return;
     case 'release':
-      world.hub.releaseHistory(each.isOverdue);
+      world.hub.releaseHistory(each.awaited);
       return;
     case 'progress':
       world.streams[each.stream]!.stream.requestProgress(each.id);

@@ -233,29 +233,38 @@ for (const isOverdue of [false, true])
     const world = new WatchWorld([FULL, FULL]);
     const { hub, history } = world;
     const [old, late] = world.streams;
-    assert.equal(hub.releaseHistory(false), true);
+    assert.equal(hub.releaseHistory('all'), true);
     old!.create(watch('a', { previous: true }));
     old!.stream.pause();
     for (let i = 0; i < 5; i++) world.change(['a', 'x']);
     world.compact(history.revision);
     late!.create(watch('a', { startRevision: 3 }));
-    assert.equal(hub.releaseHistory(isOverdue), isOverdue);
+    assert.equal(hub.releaseHistory(isOverdue ? 'prompt' : 'all'), isOverdue);
     world.settle();
     assert.deepEqual([old!.compactedCount, late!.compactedCount], [Number(isOverdue), 1]);
-    assert.equal(hub.releaseHistory(false), true);
+    assert.equal(hub.releaseHistory('all'), true);
   });
+
+test('C11 a watcher that the hub has delayed is awaited longer than a slow reader', () => {
+  const world = new WatchWorld([FULL], { changesAtOnceMax: 1 });
+  world.hub.releaseHistory('all');
+  world.stream.create(watch('a', { to: 'b' }));
+  world.change(['a1', 'x'], ['a2', 'x']);
+  world.compact(world.history.revision);
+  assert.deepEqual([world.hub.releaseHistory('prompt'), world.hub.releaseHistory('none')], [false, true]);
+});
 
 test('C11 the history stays while a sink reads a large revision from it', () => {
   const world = new WatchWorld([1], { changesAtOnceMax: 1, bytesHeldMax: 0 });
-  world.hub.releaseHistory(false);
+  world.hub.releaseHistory('prompt');
   world.stream.create(watch('a', { to: 'b' }));
   world.change(['a1', 'x'], ['a2', 'x']);
   while (world.hub.hasWork) world.hub.catchUp(50);
   world.change(['z', 'x']);
   world.compact(world.history.revision);
-  assert.deepEqual([world.hub.watcherCounts.behind, world.hub.releaseHistory(false)], [0, false]);
+  assert.deepEqual([world.hub.watcherCounts.behind, world.hub.releaseHistory('prompt')], [0, false]);
   world.settle();
-  assert.equal(world.hub.releaseHistory(false), true);
+  assert.equal(world.hub.releaseHistory('prompt'), true);
 });
 
 test('C17 watchers that need the same history share one reading', () => {
