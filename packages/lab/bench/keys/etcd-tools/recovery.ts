@@ -35,7 +35,11 @@ export const catchUp = besideEtcd(async (clusters) => {
   );
   await clusters.once(async (cluster, record) => {
     const { endpoint } = await cluster.leader();
-    await recordPutsBeside(record, 'a catch-up', endpoint, (machine) => addMember(cluster, machine));
+    await recordPutsBeside(record, 'a catch-up', endpoint, async (machine) => {
+      await addMember(cluster, machine);
+      // Its directory is removed next.
+      void cluster.members.at(-1)!.kill();
+    });
     await cluster.killAll();
   });
 }, QUOTA);
