@@ -217,8 +217,12 @@ export interface StateRestore extends StoredImage {
 
 /** A whole image, which is not in force yet. */
 export interface StoredImage {
-  /** Does a little of the work of `finish`. @returns whether there is more to do */
-  prepare?(): boolean;
+  /**
+   * Does a little of the work of `finish`.
+   * @param lacksMemory the machine may drop its old state. After `abort` it is then of no further use
+   * @returns whether there is more to do
+   */
+  prepare?(lacksMemory?: boolean): boolean;
   /** Switches to the new state at once. It is durable when `done` is called. */
   finish(done: (error: Error | undefined) => void): void;
   abort(): void;

@@ -126,7 +126,7 @@ function restoreIfNeeded(
   const { index } = recovered.snapshot;
   // This member's own file may be as wrong as the state that it was made from.
   const isNeeded = options.awaitsState !== true && index > options.machine.appliedIndex;
-  // Nobody is served yet, so a restore in one turn harms nobody.
+  // Nobody reads the old state yet.
   const ports = { ...options, group: options.group ?? GROUP_ZERO, mayHoldTwoStates: () => false };
   const path = snapshotPath(index, ports.group);
   const restore = (): void =>

@@ -17,7 +17,7 @@ export interface RestorePorts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly group: GroupNumber;
-  /** Asked before each step. False: the machine replaces its state in one turn, and need not hold both states in memory. Default: true. */
+  /** Asked before each step. False: the machine drops its old state before it loads the new one. Default: true. */
   readonly mayHoldTwoStates?: (() => boolean) | undefined;
 }
 
@@ -64,7 +64,7 @@ export function restoreSnapshot(
   };
   const later = (step: () => void): void => clock.defer(() => image && attempt(step));
   const end = (): void => {
-    if (ports.mayHoldTwoStates?.() !== false && image?.prepare?.() === true) {
+    if (image?.prepare?.(ports.mayHoldTwoStates?.() === false) === true) {
       later(end);
       return;
     }

@@ -130,14 +130,14 @@ for (const step of ['write', 'finish'] as const)
   });
 
 for (const mayHoldTwoStates of [true, false])
-  test(`a restore prepares in turns ${mayHoldTwoStates ? 'until it is given up' : 'only with the memory for two states'}`, () => {
+  test(`a restore prepares in turns until it is given up, ${mayHoldTwoStates ? 'with' : 'without'} the memory for two states`, () => {
     const bench = ReplicaBench.opened();
     const { machine, disk } = bench;
     const beginRestore = machine.beginRestore.bind(machine);
     const calls: string[] = [];
     machine.beginRestore = (index) => ({
       ...beginRestore(index),
-      prepare: () => calls.push('prepare') > 0,
+      prepare: (lacksMemory) => calls.push(lacksMemory ? 'drop and prepare' : 'prepare') > 0,
       finish: () => calls.push('finish'),
       abort: () => calls.push('abort'),
     });
@@ -149,5 +149,6 @@ for (const mayHoldTwoStates of [true, false])
     jobs.shift()?.();
     giveUp();
     jobs.shift()?.();
-    assert.deepEqual(calls, mayHoldTwoStates ? ['prepare', 'prepare', 'abort'] : ['finish']);
+    const step = mayHoldTwoStates ? 'prepare' : 'drop and prepare';
+    assert.deepEqual(calls, [step, step, 'abort']);
   });

@@ -55,6 +55,8 @@ export interface HistoryChunkLimits extends HistoryLimits {
 }
 
 export interface WatchHistory {
+  /** True: no change can be read until a restore has ended. */
+  readonly isUnloaded?: boolean;
   readonly revision: Revision;
   /** No watch may begin before this revision. 0: nothing was compacted. */
   readonly compactRevision: Revision;
@@ -81,6 +83,10 @@ export class KeyspaceHistory implements WatchHistory {
 
   constructor(store: KeyspaceStore) {
     this.store = store;
+  }
+
+  get isUnloaded(): boolean {
+    return this.store.isUnloaded;
   }
 
   get revision(): Revision {

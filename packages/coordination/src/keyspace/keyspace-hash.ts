@@ -59,6 +59,7 @@ export class KeyspaceHash {
   /** Hashes up to `rowsMax` rows. @returns `compacted` if a compaction above the revision happened meanwhile */
   step(rowsMax: number): 'more' | 'awaitsRows' | 'whole' | 'compacted' {
     const { store } = this;
+    if (store.isUnloaded) return 'awaitsRows';
     if (store.compactedTo !== this.compacted || store.loads !== this.loads) this.restart();
     if (store.compactRevision > this.revision) return 'compacted';
     if ((store.tombstones.firstMissing(0)?.revision ?? Number.POSITIVE_INFINITY) <= this.revision)

@@ -86,7 +86,7 @@ export class Keyspace implements ModuleState<KeyspaceCommand, KeyspaceResult> {
 
   /** Keys that exist now. */
   get keyCount(): number {
-    return this.store.index.liveCount;
+    return this.store.keyCount;
   }
 
   get tombstones(): Pick<LateTombstones, 'areWritten' | 'write'> {
@@ -98,8 +98,13 @@ export class Keyspace implements ModuleState<KeyspaceCommand, KeyspaceResult> {
     this.store.defersRows = true;
   }
 
-  load(): void {
+  unload(): void {
     this.store.unload();
+    this.compaction.restart();
+  }
+
+  load(): void {
+    this.unload();
     const { backend } = this.store;
     atOnce(this.prepareLoad(backend, backend.cache))();
   }

@@ -42,8 +42,8 @@ export interface DerivedKeyspace {
 
 export class KeyspaceStore {
   readonly backend: Backend;
-  /** `load` replaces it. */
-  index = new KeyIndex();
+  /** From `unload` until `load`: only its number of keys. */
+  private keys: KeyIndex | number = new KeyIndex();
   /** `load` replaces them. */
   tombstones: LateTombstones;
   /** Whether somebody writes `tombstones` in the background. */
@@ -71,7 +71,7 @@ export class KeyspaceStore {
   compactedBefore: number = NEVER_COMPACTED;
   /** The sweep leaves the changes from this revision on to the watchers, even if they are compacted. Not durable. */
   heldRevision = Number.POSITIVE_INFINITY;
-  /** Rises with every `load`, so that a hash that began before it notices. */
+  /** Rises with every `load` and `unload`, so that a hash that began before it notices. */
   loads = 0;
   /** The rows in the table, including those of large deletions that are still to be written. */
   rowCount = 0;
@@ -83,6 +83,20 @@ export class KeyspaceStore {
     this.tombstones = new LateTombstones(backend, this.index);
     this.leases = leases;
     this.sessions = sessions;
+  }
+
+  /** `load` replaces it. */
+  get index(): KeyIndex {
+    assert(typeof this.keys !== 'number', 'nobody reads the keys while they are unloaded');
+    return this.keys;
+  }
+
+  get isUnloaded(): boolean {
+    return typeof this.keys === 'number';
+  }
+
+  get keyCount(): number {
+    return typeof this.keys === 'number' ? this.keys : this.keys.liveCount;
   }
 
   /** Changes before this revision are gone. 0: nothing was compacted. */
@@ -102,7 +116,7 @@ export class KeyspaceStore {
     this.rowCount = derived.rowCount;
     this.savedRowCount = derived.savedRowCount;
     this.removeRowsAbove(revision);
-    this.index = index;
+    this.keys = index;
     this.tombstones = new LateTombstones(this.backend, index);
     this.revision = revision;
     this.indexRevision = revision;
@@ -115,10 +129,11 @@ export class KeyspaceStore {
     for (const [key, session] of sessionOfKey) this.sessions.locked(session, key);
   }
 
-  /** Lets go of the index, so that the memory need not hold it beside the next one. `load` follows in the same turn. */
+  /** Lets go of the index, so that the memory need not hold it beside the next one. */
   unload(): void {
-    this.index = new KeyIndex();
-    this.tombstones = new LateTombstones(this.backend, this.index);
+    this.loads++;
+    this.keys = this.keyCount;
+    this.tombstones = new LateTombstones(this.backend, new KeyIndex());
     this.leaseOfKey.clear();
   }
 

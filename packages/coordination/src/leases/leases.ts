@@ -91,8 +91,12 @@ export class Leases implements ModuleState<LeaseCommand, LeaseResult> {
    * @throws MalformedBytes if this version did not write a row
    */
   load(): void {
-    this.leases.clear();
+    this.unload();
     atOnce(this.prepareLoad(this.backend))();
+  }
+
+  unload(): void {
+    this.leases.clear();
   }
 
   *prepareLoad(rows: BackendReader): LoadSteps<() => void> {

@@ -63,9 +63,11 @@ export type DirectoryFacts = Pick<
 export interface Machine extends StateMachine {
   /** The modules of the state, which also read and write its commands. */
   readonly modules: StateModules;
-  /** Whether no entry is partly applied. */
+  /** A restore has dropped the old state, and is loading the new one. Keys cannot be read until the machine is at rest. */
+  readonly isUnloaded: boolean;
+  /** Whether the state is loaded, and no entry is partly applied. */
   readonly isAtRest: boolean;
-  /** Runs a job at rest: at once, or after the entry that is partly applied. The job must not throw or apply entries. */
+  /** Runs a job as soon as the machine is at rest. The job must not throw or apply entries. */
   atRest(job: () => void): void;
   /** Whether it is at rest, and the rows of all large deletions are written. */
   readonly isSettled: boolean;

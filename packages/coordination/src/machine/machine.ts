@@ -4,8 +4,9 @@
  * are its only input (S7).
  *
  * An entry that touches many keys is applied over several turns of the event loop. Until it is complete, reads see
- * the revision before it. "At rest" means that no entry is partly applied. "Settled" means at rest, and that the rows of
- * all large deletions are written (late-tombstones.ts). Commits, images and the sweep wait for that.
+ * the revision before it. "At rest" means that no entry is partly applied, and that no restore has dropped the state.
+ * "Settled" means at rest, and that the rows of all large deletions are written (late-tombstones.ts). Commits, images and
+ * the sweep wait for that.
  */
 
 import {
@@ -164,6 +165,7 @@ export class CoordinationMachine implements Machine {
     this.restored = {
       modules: this.modules,
       takesStreams: () => this.clusterVersion >= STREAMS_VERSION,
+      unload: () => this.opened.unload(),
       prepareLoad: (rows) => {
         this.requireKnownVersion(rows);
         return this.opened.prepareLoad(rows);
@@ -315,10 +317,13 @@ export class CoordinationMachine implements Machine {
   }
 
   get isAtRest(): boolean {
-    return this.underWay === undefined;
+    return this.underWay === undefined && !this.isUnloaded;
   }
 
-  /** Runs a job at rest: at once, or after the entry that is partly applied. The job must not throw or apply entries. */
+  get isUnloaded(): boolean {
+    return this.opened.isUnloaded;
+  }
+
   atRest(job: () => void): void {
     if (this.isAtRest) job();
     else this.waiting.push(job);
@@ -392,7 +397,7 @@ export class CoordinationMachine implements Machine {
   }
 
   private switchTo(...[store, index, loadModules, done]: Parameters<RestoredMachine['switchTo']>): void {
-    assert(this.isAtRest, 'no entry is partly applied when the state is replaced');
+    assert(this.underWay === undefined, 'no entry is partly applied when the state is replaced');
     store.finish((error) => {
       if (error === undefined && this.applied === index) this.durable = index;
       done(error);
@@ -401,6 +406,7 @@ export class CoordinationMachine implements Machine {
     this.load(loadModules);
     assert(this.applied === index, `an image of ${index} holds the state at ${index}`);
     this.outputs.restored();
+    this.tellWaiting();
   }
 
   private load(loadModules = () => this.opened.load()): void {

@@ -1,7 +1,7 @@
 /** The states of all modules in one machine. A module is opened and loaded after those that it needs. */
 import { assert } from '@synod/consensus';
 import type { Backend, BackendReader, RowCache } from '../backend/backend.ts';
-import type { LoadSteps } from '../state/load-steps.ts';
+import { asLongAs, type LoadSteps } from '../state/load-steps.ts';
 import type { StateChanges } from '../state/state-changes.ts';
 import type { StateHash } from '../state/state-hash.ts';
 import type {
@@ -32,6 +32,8 @@ export class OpenedModules {
   private readonly backend: Backend;
   /** By name. A module comes after those whose state it needs. */
   private readonly opened = new Map<string, OpenedModule>();
+  /** True from `unload` until the next load is in force. */
+  isUnloaded = false;
 
   constructor(modules: StateModules, surroundings: ModuleSurroundings) {
     this.modules = modules;
@@ -64,17 +66,26 @@ export class OpenedModules {
 
   load(): void {
     for (const { state } of this.opened.values()) state.load();
+    this.isUnloaded = false;
+  }
+
+  /** See `ModuleState.unload`. */
+  unload(): void {
+    if (!this.isUnloaded) for (const { state } of this.opened.values()) state.unload?.();
+    this.isUnloaded = true;
   }
 
   /** See `ModuleState.prepareLoad`. */
   *prepareLoad(rows: BackendReader, cache?: RowCache): LoadSteps<() => void> {
     const loads: (() => void)[] = [];
-    for (const { state } of this.opened.values())
-      loads.push(
-        state.prepareLoad === undefined ? () => state.load() : yield* state.prepareLoad(rows, cache),
-      );
+    for (const { state } of this.opened.values()) {
+      const fits = (): boolean => !this.isUnloaded || state.unload !== undefined;
+      const steps = state.prepareLoad?.(rows, cache);
+      loads.push((steps && (yield* asLongAs(fits, steps))) ?? (() => state.load()));
+    }
     return () => {
       for (const load of loads) load();
+      this.isUnloaded = false;
     };
   }
 

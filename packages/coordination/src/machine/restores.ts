@@ -8,6 +8,8 @@ import type { StateModules } from './registry.ts';
 export interface RestoredMachine {
   readonly modules: StateModules;
   takesStreams(): boolean;
+  /** Drops the old state. Only `switchTo` may follow. */
+  unload(): void;
   /** See `ModuleState.prepareLoad`. */
   prepareLoad(rows: BackendReader): LoadSteps<() => void>;
   /** @param load the result of `prepareLoad`, if that has run to its end */
@@ -28,9 +30,9 @@ export function restoreOf(
   const { prepare, finish, abort } = storedImage(machine, store, index);
   return {
     write: (piece) => reader.write(piece),
-    prepare() {
+    prepare(lacksMemory) {
       reader.end();
-      return prepare();
+      return prepare(lacksMemory);
     },
     finish(done) {
       reader.end();
@@ -68,8 +70,9 @@ function storedImage(machine: RestoredMachine, store: FilledStore, index: LogInd
   let steps: LoadSteps<(() => void) | undefined> | undefined;
   let load: (() => void) | undefined;
   return {
-    prepare() {
+    prepare(lacksMemory) {
       if (store.rows === undefined) return false;
+      if (lacksMemory) machine.unload();
       steps ??= machine.prepareLoad(store.rows());
       const step = steps.next();
       if (step.done === true) load = step.value;

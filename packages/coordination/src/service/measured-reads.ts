@@ -16,7 +16,7 @@ export const READ_ERRORS: Readonly<Record<ReadBarrierFailure, ServiceErrorCode>>
 
 export interface MeasuredReadsParts {
   readonly replica: Pick<ReplicaApi, 'read' | 'hurry'>;
-  readonly machine: Pick<Machine, 'atRest'>;
+  readonly machine: Pick<Machine, 'atRest' | 'isUnloaded'>;
   /** Whether an alarm says that this member's data is damaged, so that it must not answer. */
   readonly isCorrupt: () => boolean;
   readonly nowMs: () => number;
@@ -39,13 +39,15 @@ export class MeasuredReads {
     read: () => Result | Failure,
     isMeasured = true,
   ): void {
+    const { replica, machine } = this.parts;
     const answer = (failure?: ReadBarrierFailure): void => {
-      if (failure === undefined && completion.postpone?.(answer) === true) return;
-      completion.complete(this.refusal(failure) ?? (isMeasured ? this.measured(read) : read()));
+      if (failure === undefined && machine.isUnloaded) machine.atRest(answer);
+      else if (failure !== undefined || completion.postpone?.(answer) !== true)
+        completion.complete(this.refusal(failure) ?? (isMeasured ? this.measured(read) : read()));
     };
-    if (linearizable) this.parts.replica.read(answer);
+    if (linearizable) replica.read(answer);
     else {
-      this.parts.replica.hurry?.();
+      replica.hurry?.();
       answer();
     }
   }

@@ -26,6 +26,22 @@ export function* eachRow(
   }
 }
 
+/** Takes steps while the condition holds. @returns undefined if it gave up */
+export function* asLongAs<Result>(
+  holds: () => boolean,
+  steps: LoadSteps<Result | undefined>,
+): LoadSteps<Result | undefined> {
+  try {
+    for (; holds(); yield) {
+      const step = steps.next();
+      if (step.done === true) return step.value;
+    }
+    return undefined;
+  } finally {
+    steps.return(undefined);
+  }
+}
+
 /** Takes all steps without a pause. */
 export function atOnce<Result>(steps: LoadSteps<Result>): Result {
   for (;;) {

@@ -103,6 +103,11 @@ export interface ModuleState<Command extends StateCommand, Result extends StateR
    * @returns what the machine calls in place of `load`, once the backend has these rows
    */
   prepareLoad?(rows: BackendReader, cache?: RowCache): LoadSteps<() => void>;
+  /**
+   * Drops the state during `prepareLoad`, when the memory cannot hold two. The machine is then not at rest until the load. A module
+   * that is also read at other times must not have this method. Instead of its steps, it then gets `load`.
+   */
+  unload?(): void;
   /** Called before a commit or snapshot, to write what the module keeps in memory until then. */
   beforeCommit?(): void;
   /** Does as much of the work of `beforeCommit` as fits into a turn of the event loop. @returns how many pieces are left */

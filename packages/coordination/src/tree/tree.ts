@@ -73,9 +73,12 @@ export class Tree implements ModuleState<TreeCommand, TreeResult>, TreeReading {
     });
   }
 
-  load(): void {
-    // The old znodes go first, so that the memory never has two trees.
+  unload(): void {
     this.table.replaceBy(new ZnodeTable());
+  }
+
+  load(): void {
+    this.unload();
     atOnce(this.prepareLoad(this.backend))();
   }
 

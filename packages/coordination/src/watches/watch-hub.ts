@@ -76,6 +76,7 @@ export class WatchHub {
 
   /** Whether `catchUp` has something to do. */
   get hasWork(): boolean {
+    if (this.history.isUnloaded) return false;
     return this.ready.size > 0 || this.large?.hasWork === true || this.crowdDeliveries > 0;
   }
 

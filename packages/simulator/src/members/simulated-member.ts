@@ -274,6 +274,7 @@ export class SimulatedMember {
         electionTimeoutTicks: shape.electionTimeoutTicks,
         tickMs: shape.tickMs,
         trimming: shape.trimming,
+        mayHoldTwoStates: () => this.place % 2 === 0,
         thriftyTimer: (job) => this.later(shape.batchMs ?? THRIFTY_INTERVAL_MS, job),
         makeCore: (found, incarnation) => {
           const { mutant } = around;

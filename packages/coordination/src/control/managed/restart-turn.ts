@@ -81,6 +81,7 @@ export class RestartTurns {
     });
     // The survey has brought the state up to date. It may have taken seconds, in which a voter that it counts on was removed.
     const isOutdated = members.some(({ id, isLearner }) => !isLearner && !machine.directory.member(id));
+    if (!machine.isAtRest) return false;
     const { lease = NO_LEASE } = machine.state(keyspaceModule).recordOf(key(UPGRADE_TURN_KEY)) ?? {};
     if (wait !== undefined || isOutdated || lease !== NO_LEASE) return false;
     this.prove(lacks);

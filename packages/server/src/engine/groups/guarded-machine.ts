@@ -15,7 +15,7 @@ export function guardedMachine(machine: StateMachine, guard: (work: () => void) 
     return answer;
   };
   const guarded = (image: StoredImage): StoredImage => ({
-    prepare: () => holds(() => image.prepare?.()),
+    prepare: (lacksMemory) => holds(() => image.prepare?.(lacksMemory)),
     finish: (done) => guard(() => image.finish(done)),
     abort: () => image.abort(),
   });
