@@ -82,6 +82,7 @@ export class OpenedModules {
       const fits = (): boolean => !this.isUnloaded || state.unload !== undefined;
       const steps = state.prepareLoad?.(rows, cache);
       loads.push((steps && (yield* asLongAs(fits, steps))) ?? (() => state.load()));
+      if (steps !== undefined) yield;
     }
     return () => {
       for (const load of loads) load();

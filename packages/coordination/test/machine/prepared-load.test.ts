@@ -1,8 +1,16 @@
-/** A member reads a received snapshot in steps, while its clients still read the old state. */
+/** A member reads a received snapshot in steps. Its clients still read the old state, or wait if the memory cannot hold both. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CoordinationMachine } from '../../src/machine/machine.ts';
+import { MeasuredReads } from '../../src/service/measured-reads.ts';
+import { NOTHING_MEASURED } from '../../src/service/member-measurements.ts';
+import { PieceQueue } from '../../src/service/piece-queue.ts';
+import { StateHashes } from '../../src/service/state-hashes.ts';
 import { atOnce, eachRow } from '../../src/state/load-steps.ts';
+import { revision } from '../../src/state/values.ts';
+import type { WatchSink } from '../../src/watches/watch.ts';
+import { WatchHub } from '../../src/watches/watch-hub.ts';
+import { EVERYTHING } from '../keys/keyspace/everything.ts';
 import { GROWING_STATES, GrowingMachine } from './growing-states.ts';
 import { MachineUnderTest } from './machine-under-test.ts';
 
@@ -32,6 +40,22 @@ for (const [name, state] of Object.entries(GROWING_STATES)) {
     assertAlike(lagging, sender);
   });
 
+  test(`${name}: when the memory runs short after any step, readers wait for the state of the sender`, () => {
+    for (const shortFrom of [0, 2, 5, 9]) {
+      const [lagging, sender] = [withLot(1), withLot(2)];
+      const restore = lagging.receive(sender);
+      for (let steps = 0; restore.prepare?.(steps >= shortFrom); ) steps++;
+      let seen: unknown;
+      lagging.machine.atRest(() => {
+        seen = lagging.seen;
+      });
+      assert.equal(seen, undefined);
+      restore.finish(() => {});
+      assert.deepEqual(seen, sender.seen);
+      assertAlike(lagging, sender);
+    }
+  });
+
   test(`${name}: a load without preparation gives the same state`, () => {
     const [lagging, sender] = [withLot(1), withLot(2)];
     lagging.receive(sender).finish(() => {});
@@ -59,6 +83,54 @@ for (const [name, state] of Object.entries(GROWING_STATES)) {
     assertAlike(lagging, withLot(1));
   });
 }
+
+test('while the keys are dropped, ranges, watchers, hashes and commits wait, and the count of keys stands', () => {
+  const withKeys = (lot: number) => new GrowingMachine(GROWING_STATES.keys).add({ lot, count });
+  const [lagging, sender] = [withKeys(1), withKeys(1).add({ lot: 2, count })];
+  const { machine } = lagging;
+  const ended: Record<string, unknown> = {};
+  const note = (name: string) => ({
+    complete: (result: unknown) => Object.assign(ended, { [name]: result }),
+  });
+  const jobs: (() => void)[] = [];
+  const runJobs = (): void => {
+    while (jobs.length > 0) jobs.shift()!();
+  };
+  const parts = { machine, nowMs: () => 0, measurements: NOTHING_MEASURED };
+  const hashes = new StateHashes({ ...parts, pieces: new PieceQueue((job) => jobs.push(job)) });
+  const reads = new MeasuredReads({ ...parts, replica: { read: assert.fail }, isCorrupt: () => false });
+  const hub = new WatchHub(machine.history);
+  const events: unknown[] = [];
+  const sink = {
+    events: (_id, _at, some) => events.push(...some),
+    compacted: assert.fail,
+    progress() {},
+  } satisfies WatchSink;
+  const { span } = EVERYTHING;
+  hub
+    .openStream(sink)
+    .create({ id: 1, span, startRevision: revision(2), puts: true, deletes: true, previous: true });
+  const hashed = machine.revision;
+
+  const restore = lagging.receive(sender);
+  while (restore.prepare?.(true));
+  hashes.ofKeyspace(hashed, note('hash'));
+  reads.range(false, note('range'), () => machine.range(EVERYTHING));
+  machine.persist(note('commit').complete);
+  hub.catchUp(10 * count);
+  runJobs();
+  assert.deepEqual([ended, events, machine.keyCount], [{}, [], count]);
+
+  restore.finish(() => {});
+  hub.restored();
+  while (hub.hasWork) hub.catchUp(count);
+  runJobs();
+  assert.equal(events.length, 2 * count);
+  assert.deepEqual(ended['range'], sender.machine.range(EVERYTHING));
+  hashes.ofKeyspace(hashed, note('later hash'));
+  runJobs();
+  assert.deepEqual(ended['hash'], ended['later hash']);
+});
 
 test('large rows take a step each', () => {
   const { backend } = new MachineUnderTest();
