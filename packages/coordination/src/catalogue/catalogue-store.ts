@@ -88,7 +88,9 @@ export class CatalogueStore {
 
   /** Lets go of all records. Only a load may follow. */
   clear(): void {
-    this.replaceBy(new CatalogueStore(this.backend, this.waiters));
+    const empty = new CatalogueStore(this.backend, this.waiters);
+    empty.counters = this.counters;
+    this.replaceBy(empty);
   }
 
   /** @throws MalformedBytes when a row is not what this version wrote */

@@ -90,8 +90,12 @@ export class Catalogue implements ModuleState<CatalogueCommand, CatalogueResult>
     sessions.useChecks(this);
   }
 
-  load(): void {
+  unload(): void {
     this.store.clear();
+  }
+
+  load(): void {
+    this.unload();
     atOnce(this.prepareLoad(this.backend))();
   }
 

@@ -1,7 +1,7 @@
 /** The states of all modules in one machine. A module is opened and loaded after those that it needs. */
 import { assert } from '@synod/consensus';
 import type { Backend, BackendReader, RowCache } from '../backend/backend.ts';
-import { asLongAs, type LoadSteps } from '../state/load-steps.ts';
+import type { LoadSteps } from '../state/load-steps.ts';
 import type { StateChanges } from '../state/state-changes.ts';
 import type { StateHash } from '../state/state-hash.ts';
 import type {
@@ -79,10 +79,11 @@ export class OpenedModules {
   *prepareLoad(rows: BackendReader, cache?: RowCache): LoadSteps<() => void> {
     const loads: (() => void)[] = [];
     for (const { state } of this.opened.values()) {
-      const fits = (): boolean => !this.isUnloaded || state.unload !== undefined;
-      const steps = state.prepareLoad?.(rows, cache);
-      loads.push((steps && (yield* asLongAs(fits, steps))) ?? (() => state.load()));
-      if (steps !== undefined) yield;
+      if (state.prepareLoad === undefined) loads.push(() => state.load());
+      else {
+        loads.push(yield* state.prepareLoad(rows, cache));
+        yield;
+      }
     }
     return () => {
       for (const load of loads) load();

@@ -13,7 +13,7 @@ import type {
 } from '../state/state-module.ts';
 
 export interface ModuleLeadershipParts {
-  readonly machine: Pick<CoordinationMachine, 'modules' | 'state' | 'atRest'>;
+  readonly machine: Pick<CoordinationMachine, 'modules' | 'state' | 'atRest' | 'isUnloaded'>;
   readonly replica: Pick<ReplicaApi, 'read'>;
   readonly leaderCalls: Pick<LeaderCalls, 'serve'>;
   readonly nowMs: () => number;
@@ -43,6 +43,7 @@ export class ModuleLeadership {
   }
 
   tick(expiryMs: number): void {
+    if (this.parts.machine.isUnloaded) return;
     for (const work of this.works.values()) work.tick(expiryMs);
   }
 

@@ -4,7 +4,7 @@ import { COUNT, fieldsOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend, BackendReader } from '../backend/backend.ts';
 import { DeadlineHeap, type HeapItem, heapItem } from '../leases/deadline-heap.ts';
 import { rowOf } from '../state/field-codec.ts';
-import { eachRow, type LoadSteps } from '../state/load-steps.ts';
+import { asLongAs, atOnce, eachRow, type LoadSteps } from '../state/load-steps.ts';
 import { present } from '../state/present.ts';
 import { AMOUNT_MAX } from './command-ranges.ts';
 import {
@@ -78,6 +78,8 @@ export class QueueStore {
   /** Shelves of purged and deleted parts that still have rows, lowest first. */
   private oldShelves: number[] = [];
   private storedStamp = 0;
+  /** From `unload` until the load. */
+  private lacksMemory = false;
 
   constructor(backend: Backend, isRevised: () => boolean, sharesRows: () => boolean) {
     this.isRevised = isRevised;
@@ -110,7 +112,32 @@ export class QueueStore {
     for (const window of this.windows) window.clear();
   }
 
+  /** Drops what only commands read. The broker reads the parts at any time, so they stay until the switch. */
+  unload(): void {
+    this.invocations.clear();
+    this.deduplications.clear();
+    this.lacksMemory = true;
+  }
+
   *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
+    const prepared = yield* asLongAs(() => !this.lacksMemory, this.readParts(rows));
+    const oldShelves: number[] = [];
+    yield* eachRow(rows, FACTS_TABLE, ({ key }) => oldShelves.push(secondOf(key)), rowsOf(SECTION.garbage));
+    const windowLoads: (() => void)[] = [];
+    for (const window of this.windows) windowLoads.push(yield* window.prepareLoad(rows));
+    return () => {
+      this.clear();
+      this.lacksMemory = false;
+      const parts = prepared ?? atOnce(this.readParts(this.backend));
+      for (const part of parts) this.parts.set(part.facts.queue, part);
+      this.deadlines.reset(parts);
+      this.oldShelves = oldShelves;
+      for (const load of windowLoads) load();
+      this.loadFacts();
+    };
+  }
+
+  private *readParts(rows: BackendReader): LoadSteps<QueuePart[]> {
     const facts: PartFacts[] = [];
     yield* eachRow(
       rows,
@@ -125,18 +152,7 @@ export class QueueStore {
       yield* part.load(rows);
       yield;
     }
-    const oldShelves: number[] = [];
-    yield* eachRow(rows, FACTS_TABLE, ({ key }) => oldShelves.push(secondOf(key)), rowsOf(SECTION.garbage));
-    const windowLoads: (() => void)[] = [];
-    for (const window of this.windows) windowLoads.push(yield* window.prepareLoad(rows));
-    return () => {
-      this.clear();
-      for (const part of parts) this.parts.set(part.facts.queue, part);
-      this.deadlines.reset(parts);
-      this.oldShelves = oldShelves;
-      for (const load of windowLoads) load();
-      this.loadFacts();
-    };
+    return parts;
   }
 
   /** Reads a few rows, however many messages there are. */

@@ -59,6 +59,10 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
     this.deliveries = new Deliveries(this.store);
   }
 
+  unload(): void {
+    this.store.unload();
+  }
+
   load(): void {
     this.store.clear();
     atOnce(this.prepareLoad(this.backend))();

@@ -104,8 +104,8 @@ export interface ModuleState<Command extends StateCommand, Result extends StateR
    */
   prepareLoad?(rows: BackendReader, cache?: RowCache): LoadSteps<() => void>;
   /**
-   * Drops the state during `prepareLoad`, when the memory cannot hold two. The machine is then not at rest until the load. A module
-   * that is also read at other times must not have this method. Instead of its steps, it then gets `load`.
+   * Called during a restore, if the memory cannot hold two states. The machine is then not at rest until the load. So the module
+   * may drop all that is read only at rest.
    */
   unload?(): void;
   /** Called before a commit or snapshot, to write what the module keeps in memory until then. */

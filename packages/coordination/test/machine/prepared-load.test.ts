@@ -98,12 +98,16 @@ test('while the keys are dropped, ranges, watchers, hashes and commits wait, and
   };
   const parts = { machine, nowMs: () => 0, measurements: NOTHING_MEASURED };
   const hashes = new StateHashes({ ...parts, pieces: new PieceQueue((job) => jobs.push(job)) });
-  const reads = new MeasuredReads({ ...parts, replica: { read: assert.fail }, isCorrupt: () => false });
+  const reads = new MeasuredReads({
+    ...parts,
+    replica: { read: () => assert.fail() },
+    isCorrupt: () => false,
+  });
   const hub = new WatchHub(machine.history);
   const events: unknown[] = [];
   const sink = {
     events: (_id, _at, some) => events.push(...some),
-    compacted: assert.fail,
+    compacted: () => assert.fail(),
     progress() {},
   } satisfies WatchSink;
   const { span } = EVERYTHING;

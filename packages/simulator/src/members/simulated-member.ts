@@ -407,12 +407,13 @@ export class SimulatedMember {
     });
   }
 
-  /** Plans jobs as turns of the event loop. In the middle of a long entry a turn takes time, so that other members get theirs. */
+  /** Plans jobs as turns of the event loop. In a long entry or load a turn takes time, so that other members get theirs. */
   protected deferOfThisLife(machine?: CoordinationMachine): (job: () => void) => void {
     const { lifeNumber } = this;
     const { queue, shape } = this.around;
+    const turnMs = (): number => (machine?.isUnloaded ? 10 : 1) * shape.entryTurnMs;
     return (job) =>
-      queue.after(machine?.isAtRest === false ? shape.entryTurnMs : 0, () => {
+      queue.after(machine?.isAtRest === false ? turnMs() : 0, () => {
         if (lifeNumber !== this.lifeNumber) return;
         if (this.isPaused) this.backlog.push(job);
         else job();

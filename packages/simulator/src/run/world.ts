@@ -379,7 +379,9 @@ export class World {
 
   private *demandLeader(): WorldCourse {
     const { electionTimeoutTicks, tickMs } = this.shape;
-    const deadline = this.queue.nowMs + LEADER_ELECTION_TIMEOUTS * electionTimeoutTicks * tickMs;
+    // A sync that began on a thin disk outlasts the healing.
+    const healedMs = Math.max(this.queue.nowMs, ...this.members.map(({ disk }) => disk.busyUntilMs));
+    const deadline = healedMs + LEADER_ELECTION_TIMEOUTS * electionTimeoutTicks * tickMs;
     yield* this.runWhile(() => this.leader() === undefined, deadline);
     require(this.leader() !== undefined, 'R21', () => 'no leader after everything healed');
   }

@@ -33,7 +33,7 @@ const FRAMES_REMEMBERED = 64;
 export class SimulatedDisk extends MemoryDisk {
   private readonly ports: SimulatedDiskPorts;
   /** When the last operation asked for so far ends. */
-  private busyUntilMs = 0;
+  busyUntilMs = 0;
   /** Multiplies how long everything but a plain write takes. */
   slowness = 1;
   bytesPerSecond = DISK_BYTES_PER_SECOND;
