@@ -213,6 +213,7 @@ export class TreeClient {
       false,
       (tree) => {
         if (this.connection?.view !== view || member.life !== life) return;
+        this.parts.promises.served(session);
         const found = tree.find(path, ALL_PERMISSIONS, []);
         const isThere = typeof found === 'object';
         view.read(path, isThere ? found.mzxid : undefined, tree.zxid);
@@ -220,7 +221,7 @@ export class TreeClient {
           require(tree.session(found.ephemeralOwner) !== undefined, 'T3', () =>
             `${path} is there, but its session ${found.ephemeralOwner} is not`);
       },
-      { complete: () => this.parts.promises.served(session) },
+      { complete: () => {} },
     );
   }
 
