@@ -161,7 +161,11 @@ export function sendCommitNotice(state: PaxosState, leader: PaxosLeader, peer: P
   const commitIndex = commitFor(state, leader, peer);
   if (commitIndex <= peer.commitSent) return;
   peer.commitSent = commitIndex;
-  state.outbox.send(peer.id, { kind: 'commitNotice', ballot: state.promised, commitIndex });
+  const { promised: ballot, readRound } = state;
+  if (leader.stopSlot === undefined)
+    state.outbox.send(peer.id, { kind: 'commitNotice', ballot, commitIndex });
+  // P17: a change of membership waits until the members confirm the earlier slots. A notice gets no answer.
+  else state.outbox.send(peer.id, { kind: 'heartbeat', ballot, commitIndex, readRound });
 }
 
 export function sendCommitNotices(state: PaxosState, leader: PaxosLeader): void {

@@ -47,6 +47,21 @@ test('P13 P17 any set of voters can follow any other, with or without the leader
   }
 });
 
+test('P17 a change behind an open slot, and the commands behind the change, wait for no tick', () => {
+  const cluster = electedCluster([1, 2, 3], [4]);
+  const propose = () => cluster.step(cluster.leader()!, { kind: 'propose', payloads: [Uint8Array.of(1)] });
+  const before = cluster.oracle.commitIndex;
+  propose();
+  const learners = [idOf(4)];
+  cluster.step(cluster.leader()!, {
+    kind: 'changeMembership',
+    change: { voters: [1, 2, 3].map(idOf), learners },
+  });
+  propose();
+  cluster.settle();
+  assert.equal(cluster.oracle.commitIndex, before + 3);
+});
+
 test('P17 a new member learns from removed ones that it was added, if the leader crashed before telling it', () => {
   const cluster = electedCluster([1], [9]);
   change(cluster, [9]);
