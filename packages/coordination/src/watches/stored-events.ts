@@ -34,6 +34,10 @@ export class StoredEvents implements WatchEvents {
     return isCompactedSince(history, this.keptRevision, revision);
   }
 
+  get isUnloaded(): boolean {
+    return this.history.isUnloaded === true;
+  }
+
   [Symbol.iterator](): Iterator<WatchEvent> {
     return this.slice(0, this.length);
   }

@@ -23,6 +23,8 @@ export interface WatchEvents extends Iterable<WatchEvent> {
   readonly length: number;
   /** True: the events cannot be read any more. That happens only after the turn of their delivery. */
   readonly isCompacted?: boolean;
+  /** True: they cannot be read until a restore has ended. That too happens only in later turns. */
+  readonly isUnloaded?: boolean;
   slice(start: number, end: number): Iterable<WatchEvent>;
 }
 

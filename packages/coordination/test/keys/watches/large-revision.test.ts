@@ -145,6 +145,8 @@ test('C18 past the limit of memory, a watcher with many events gets them from th
   assert.deepEqual(keysOf(many), keys);
   for (const start of [0, 48, 96])
     assert.deepEqual(keysOf(many.slice(start, start + 4)), keys.slice(start, start + 4));
+  Object.assign(world.history, { isUnloaded: true });
+  assert.equal(many.isUnloaded, true);
   world.history.compactRevision = revision(world.history.revision - 1);
   assert.equal(many.isCompacted, false);
   world.history.compactRevision = world.history.revision;

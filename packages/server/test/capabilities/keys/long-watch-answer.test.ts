@@ -222,6 +222,20 @@ for (const phase of ['measured', 'written'])
     assert.equal(hub.calls.at(-1), 'close');
   });
 
+test('it reads no events while a restore has dropped the state, and goes on afterwards', async () => {
+  const watching = openWatch({ watch_id: 1n });
+  const { partBytes } = watching.stream.call;
+  const stored = Object.assign([...DELETIONS], { isUnloaded: false });
+  watching.hub.sink.events(1, revision(7), stored);
+  while (partBytes.length < 3) await turn();
+  stored.isUnloaded = true;
+  for (let i = 0; i < 10; i++) await turn();
+  assert.equal(partBytes.length, 3);
+  stored.isUnloaded = false;
+  const [answer] = await sent(watching);
+  assert.equal((answer!['events'] as TableMessage[]).length, COUNT);
+});
+
 test('R19 a client that keeps sending requests without reading is refused', async () => {
   const { stream, hub } = openWatch({ watch_id: 1n });
   stream.call.flowing = false;

@@ -14,6 +14,7 @@ import { WATCH_EVENTS, writeWatchAnswer } from '../messages/watch.ts';
 
 /** The most bytes that the fields other than the events may take. */
 export const ANSWER_HEAD_BYTES = 128;
+const UNLOADED_PAUSE_MS = 100;
 
 export interface LongWatchAnswerParts {
   readonly context: EtcdContext;
@@ -59,6 +60,7 @@ export class LongWatchAnswer {
       this.isPlanned = false;
       if (this.isOver) return;
       if (this.parts.events.isCompacted) this.parts.overtaken();
+      else if (this.parts.events.isUnloaded) setTimeout(() => this.goOn(), UNLOADED_PAUSE_MS).unref();
       else this.piece();
     });
   }
