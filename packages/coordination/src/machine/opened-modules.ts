@@ -1,7 +1,7 @@
 /** The states of all modules in one machine. A module is opened and loaded after those that it needs. */
 import { assert } from '@synod/consensus';
 import type { Backend, BackendReader, RowCache } from '../backend/backend.ts';
-import type { LoadSteps } from '../state/load-steps.ts';
+import { inStrides, type LoadSteps } from '../state/load-steps.ts';
 import type { StateChanges } from '../state/state-changes.ts';
 import type { StateHash } from '../state/state-hash.ts';
 import type {
@@ -13,6 +13,9 @@ import type {
 } from '../state/state-module.ts';
 import type { MemberFacts } from '../state/values.ts';
 import type { StateModules } from './registry.ts';
+
+/** Readers wait for a state that was dropped. So a turn takes this many steps, or a busy thread would make them wait far longer. */
+const UNLOADED_STRIDE = 24;
 
 type AnyState = ModuleState<StateCommand, StateResult>;
 
@@ -78,10 +81,11 @@ export class OpenedModules {
   /** See `ModuleState.prepareLoad`. */
   *prepareLoad(rows: BackendReader, cache?: RowCache): LoadSteps<() => void> {
     const loads: (() => void)[] = [];
+    const stride = (): number => (this.isUnloaded ? UNLOADED_STRIDE : 1);
     for (const { state } of this.opened.values()) {
       if (state.prepareLoad === undefined) loads.push(() => state.load());
       else {
-        loads.push(yield* state.prepareLoad(rows, cache));
+        loads.push(yield* inStrides(stride, state.prepareLoad(rows, cache)));
         yield;
       }
     }

@@ -3,7 +3,6 @@
  * of one revision. The steps read this member's own state: for a linearizable read, take the first after a quorum round.
  */
 
-import { assert } from '@synod/consensus';
 import type { PageQuery, PageResult, RangeQuery } from '../keyspace/keyspace-commands.ts';
 import { hasBounds, isWithinBounds, recordOrder, withoutValue } from '../keyspace/range.ts';
 import type { Failure } from '../machine/commands.ts';
@@ -16,17 +15,21 @@ import { RANGE_PIECE_KEYS_MAX, RANGE_PIECE_RECORDS_MAX, RECORD_OVERHEAD_BYTES } 
 
 export type PageSource = Pick<CallerService, 'page'>;
 
+/** A page without a quorum round is read at once, unless a restore has dropped the keys. */
+const UNLOADED: ServiceFailure = { kind: 'serviceFailure', code: 'timeout' };
+
 /** A page could not be read. */
 export class PageFailure extends Error {
   readonly failure: Failure | ServiceFailure;
-  /** The reader has asked for the current revision, and that was compacted meanwhile. It may begin again. */
+  /** A restore is under way, or the reader wants the current revision and that was compacted. It may begin again at rest. */
   readonly isOvertaken: boolean;
 
   constructor(failure: Failure | ServiceFailure, wantsCurrent: boolean) {
     super('a page of a range could not be read');
     this.failure = failure;
     this.isOvertaken =
-      wantsCurrent && failure.kind === 'failure' && failure.reason.code === 'revisionCompacted';
+      failure === UNLOADED ||
+      (wantsCurrent && failure.kind === 'failure' && failure.reason.code === 'revisionCompacted');
   }
 }
 
@@ -58,8 +61,7 @@ export class PageReader {
     };
     const outcomes: Outcome<PageResult>[] = [];
     this.source.page(query, false, { complete: (outcome) => outcomes.push(outcome) });
-    const [page] = outcomes;
-    assert(page !== undefined, 'a page without a quorum round is read at once');
+    const [page = UNLOADED] = outcomes;
     if (page.kind !== 'page') throw new PageFailure(page, this.asked === 0);
     this.current ||= page.revision;
     return page;

@@ -42,6 +42,22 @@ export function* asLongAs<Result>(
   }
 }
 
+/** Joins several steps into one. */
+export function* inStrides<Result>(
+  length: () => number,
+  steps: LoadSteps<Result | undefined>,
+): LoadSteps<Result> {
+  try {
+    for (let count = 1; ; count++) {
+      const step = steps.next();
+      if (step.done === true) return step.value!;
+      if (count % length() === 0) yield;
+    }
+  } finally {
+    steps.return(undefined);
+  }
+}
+
 /** Takes all steps without a pause. */
 export function atOnce<Result>(steps: LoadSteps<Result>): Result {
   for (;;) {

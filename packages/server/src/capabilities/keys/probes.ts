@@ -78,7 +78,9 @@ function sendHealth(response: ServerResponse, reason: string): void {
 type Check = (request: ProbeRequest, done: (trouble: string | undefined) => void) => void;
 
 const CHECKS = {
-  serializable_read: ({ service }, done) => read(service, false, done),
+  // The read may wait until a snapshot is loaded. A supervisor must not restart the member for that.
+  serializable_read: ({ service }, done) =>
+    service.isTakingSnapshot ? done(undefined) : read(service, false, done),
   // A balancer would give up before the read does.
   linearizable_read: ({ service }, done) =>
     service.isCutOff ? done(ETCD_ERRORS.noLeader.text) : read(service, true, done),

@@ -183,6 +183,21 @@ test('failures have etcd’s texts', () => {
   );
 });
 
+test('a range of several keys waits while a restore has dropped them, and then begins again', async () => {
+  const setup = setUp();
+  const { page } = setup.service;
+  const { promise: asked, resolve } = Promise.withResolvers<{ complete(): void }>();
+  Object.assign(setup.service, { page() {}, ask: (...words: never[]) => resolve(words[3]!) });
+  const prefix = { key: Buffer.from('a'), range_end: Buffer.from('b'), serializable: true };
+  const made = call(setup, 'KV/Range', ['etcdserverpb.RangeRequest', prefix]);
+  const atRest = await asked;
+  assert.deepEqual(made.answers, []);
+  Object.assign(setup.service, { page });
+  atRest.complete();
+  while (made.answers.length === 0) await new Promise(setImmediate);
+  assert.ok(made.decoded('etcdserverpb.RangeResponse')['header']);
+});
+
 test('the header has the term at the time of the response', () => {
   const setup = setUp();
   const made = call(setup, 'KV/Put', PUT);

@@ -170,6 +170,11 @@ test('livez checks this member only, and readyz the cluster too', async () => {
   assert.equal((await ask(learner, '/livez')).status, 200);
 });
 
+test('livez does not wait for a read while the member takes a snapshot', async () => {
+  const service = Object.assign(new FakeService(), { isTakingSnapshot: true });
+  assert.equal((await ask(service, '/livez')).status, 200);
+});
+
 test('debug variables: the names of Go’s variables, without the command line', async () => {
   const { status, body } = await ask(new FakeService(), '/debug/vars');
   assert.equal(status, 200);

@@ -51,15 +51,19 @@ export class ConsulMetrics {
 /** How much the catalogue holds, and how the members are, by this member's own state. */
 export function addStateGauges({ metrics: families, service, follow }: Host): void {
   const ofCatalogue = (catalogue: Catalogue): void => {
-    families.gauge('consul_state_nodes', 'Nodes in the catalogue.', () => catalogue.counts.nodes);
-    families.gauge('consul_state_services', 'Names of services.', () => catalogue.serviceNames().length);
-    families.gauge(
-      'consul_state_service_instances',
-      'Instances of all services.',
-      () => catalogue.counts.services,
-    );
-    families.gauge('consul_members_clients', 'Agents, alive or failed.', () => catalogue.agents().length);
-    families.gauge(
+    const gauge = (name: string, help: string, count: () => number): void => {
+      let last = count();
+      families.gauge(name, help, () => {
+        // A restore may have dropped the catalogue.
+        if (!service.isTakingSnapshot) last = count();
+        return last;
+      });
+    };
+    gauge('consul_state_nodes', 'Nodes in the catalogue.', () => catalogue.counts.nodes);
+    gauge('consul_state_services', 'Names of services.', () => catalogue.serviceNames().length);
+    gauge('consul_state_service_instances', 'Instances of all services.', () => catalogue.counts.services);
+    gauge('consul_members_clients', 'Agents, alive or failed.', () => catalogue.agents().length);
+    gauge(
       'consul_members_clients_failed',
       'Agents that the leader does not hear.',
       () => catalogue.agents().filter(({ isAlive }) => !isAlive).length,

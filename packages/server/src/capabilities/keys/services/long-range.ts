@@ -1,5 +1,6 @@
 /** A range of several keys, which may have any size. It is built in steps, and equal requests share it. */
 import type { Caller, KeyRecord, RangeQuery } from '@synod/coordination';
+import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import { RANGE_RESTARTS_MAX } from '@synod/coordination/recipes/limits.ts';
 import { PageFailure, PageReader, rangeSteps } from '@synod/coordination/recipes/range-reading.ts';
 import { PART_BYTES } from '../../../base/admission/limits.ts';
@@ -60,7 +61,9 @@ export function answerLongRange(context: EtcdContext, asked: AskedRange, lineari
   const build = (restarts: number): void =>
     work.build(plan, (outcome) => {
       const isOvertaken = outcome instanceof PageFailure && outcome.isOvertaken;
-      if (isOvertaken && restarts < RANGE_RESTARTS_MAX) return work.later(() => build(restarts + 1));
+      const again = { complete: () => work.later(() => build(restarts + 1)) };
+      if (isOvertaken && restarts < RANGE_RESTARTS_MAX)
+        return service.ask(keyspaceModule, false, () => {}, again);
       report(!(outcome instanceof Error));
       if (outcome instanceof Error) context.failLong(call, isOvertaken ? work.refuse() : outcome);
       else if (outcome.parts.length === 1) call.respond(outcome.parts[0]!);
