@@ -35,6 +35,8 @@ export interface MemoryWatchParts {
   readonly measure: () => Promise<readonly MemoryUse[]>;
   /** Of requests and answers under way. */
   readonly heldBytes: () => number;
+  /** Whether a group loads a snapshot. What the load takes meanwhile is not all data. */
+  readonly isRestoring: () => boolean;
   readonly collectGarbage: (collection: Collection) => Promise<void>;
   readonly log: Pick<Log, 'info' | 'warn'>;
 }
@@ -171,7 +173,7 @@ export class MemoryWatch {
   }
 
   private judge(isFull: boolean, nowMs: number): void {
-    if (isFull === this.isFull) return;
+    if (isFull === this.isFull || (isFull && this.parts.isRestoring())) return;
     const { log } = this.parts;
     if (isFull)
       log.warn(`the memory is full, and no member takes more data: ${this.figures}`, {

@@ -253,6 +253,8 @@ export class ServingMember {
       limitBytes: memoryLimitOf(config),
       measure: async () => [await memoryUse(), ...((await this.workers?.memoryUses()) ?? [])],
       heldBytes: () => this.host.admission.clientBytes,
+      isRestoring: () =>
+        [this.member.replica, ...this.ownGroups.replicas].some(({ activity }) => activity.isRestoring),
       collectGarbage: async (collection) =>
         void (await Promise.all([this.workers?.collectGarbage(collection), collectGarbage(collection)])),
       log,

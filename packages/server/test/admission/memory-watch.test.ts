@@ -9,6 +9,7 @@ function watched() {
     liveBytes: 0,
     heapShare: 0,
     held: 0,
+    isRestoring: false,
     garbage: 0,
     nowMs: 0,
     /** What a quick collection leaves. */
@@ -23,6 +24,7 @@ function watched() {
       { privateBytes: 100, liveBytes: 50, heapShare: 0 },
     ],
     heldBytes: () => world.held,
+    isRestoring: () => world.isRestoring,
     collectGarbage: async (collection) => {
       world.garbage = collection === 'thorough' ? 0 : world.floating;
       world.collections[collection]++;
@@ -50,6 +52,13 @@ test('AD8 it warns, then refuses, and takes writes again once data is deleted', 
   // The allocator keeps its pages, and nothing has collected the garbage yet.
   assert.equal(await after(3, { liveBytes: 100, garbage: 450 }), 'failure');
   assert.equal(await after(30, {}), 'fine');
+});
+
+test('AD8 the load of a snapshot stops no writes, but the data that it leaves does', async () => {
+  const { after } = watched();
+  await after(9, { privateBytes: 500, liveBytes: 400 });
+  assert.equal(await after(9, { privateBytes: 720, liveBytes: 600, isRestoring: true }), 'warning');
+  assert.equal(await after(6, { isRestoring: false }), 'failure');
 });
 
 test('AD8 a fast writer is refused at the first sample that finds the memory full', async () => {
