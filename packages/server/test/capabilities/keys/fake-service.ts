@@ -131,8 +131,9 @@ export class FakeService implements CoordinationService {
   submitTo(): void {
     throw new Error('this service has no other modules');
   }
-  ask(): void {
-    throw new Error('this service has no other modules');
+  /** It has no modules to show, and is always at rest. */
+  ask(_module: unknown, _linearizable: boolean, _ask: unknown, completion: Completion<never>): void {
+    completion.complete(undefined as never);
   }
   connectSession(): never {
     throw new Error('this service has no tree');
