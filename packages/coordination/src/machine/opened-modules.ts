@@ -14,8 +14,8 @@ import type {
 import type { MemberFacts } from '../state/values.ts';
 import type { StateModules } from './registry.ts';
 
-/** Readers wait for a state that was dropped. So a turn takes this many steps, or a busy thread would make them wait far longer. */
-const UNLOADED_STRIDE = 24;
+/** The steps in one turn while the state is dropped. With single steps, a busy thread would make the readers wait far longer. */
+const UNLOADED_STRIDE = 8;
 
 type AnyState = ModuleState<StateCommand, StateResult>;
 
