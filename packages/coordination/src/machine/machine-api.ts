@@ -60,6 +60,9 @@ export type DirectoryFacts = Pick<
   'isInForce' | 'list' | 'leaving' | 'removed' | 'standing' | 'member'
 >;
 
+/** After `stopped`, the job must not read the state. */
+export type WaitingJob = (failure?: 'stopped') => void;
+
 export interface Machine extends StateMachine {
   /** The modules of the state, which also read and write its commands. */
   readonly modules: StateModules;
@@ -67,12 +70,12 @@ export interface Machine extends StateMachine {
   readonly isUnloaded: boolean;
   /** Whether the state is loaded, and no entry is partly applied. */
   readonly isAtRest: boolean;
-  /** Runs a job as soon as the machine is at rest. The job must not throw or apply entries. */
-  atRest(job: () => void): void;
+  /** Runs a job as soon as the machine is at rest, or has stopped. The job must not throw or apply entries. */
+  atRest(job: WaitingJob): void;
   /** Whether it is at rest, and the rows of all large deletions are written. */
   readonly isSettled: boolean;
   /** As `atRest`. */
-  whenSettled(job: () => void): void;
+  whenSettled(job: WaitingJob): void;
   /** The state of a module, for reading. */
   state<Command extends StateCommand, Result extends StateResult, State extends ModuleState<Command, Result>>(
     module: StateModule<Command, Result, State>,

@@ -64,7 +64,14 @@ import { type ClusterVersion, STREAMS_VERSION, versionsModule } from '../version
 import { decodeCaller, openEnvelope, readCommands } from './command-codec.ts';
 import type { CommandResult, MachineFailure } from './commands.ts';
 import { ViewImage } from './image.ts';
-import type { AuthFacts, Machine, MachineObserver, MachineOutputs, StoreBacklog } from './machine-api.ts';
+import type {
+  AuthFacts,
+  Machine,
+  MachineObserver,
+  MachineOutputs,
+  StoreBacklog,
+  WaitingJob,
+} from './machine-api.ts';
 import { OpenedModules } from './opened-modules.ts';
 import { Origins } from './origins.ts';
 import { SHIPPED_MODULES, type StateModules } from './registry.ts';
@@ -122,9 +129,10 @@ export class CoordinationMachine implements Machine {
   readonly streams: ImageStreams | undefined;
   private underWay: EntryUnderWay | undefined = undefined;
   /** Jobs that wait until the machine is at rest. */
-  private waiting: (() => void)[] = [];
+  private waiting: WaitingJob[] = [];
   /** Jobs that wait until it is settled. */
-  private waitingForRows: (() => void)[] = [];
+  private waitingForRows: WaitingJob[] = [];
+  private isStopped = false;
   /** Undefined: entries never wait for the store. Written by whoever commits. */
   backlog: StoreBacklog | undefined = undefined;
   private rowsAreDue: (() => void) | undefined = undefined;
@@ -324,8 +332,9 @@ export class CoordinationMachine implements Machine {
     return this.opened.isUnloaded;
   }
 
-  atRest(job: () => void): void {
+  atRest(job: WaitingJob): void {
     if (this.isAtRest) job();
+    else if (this.isStopped) job('stopped');
     else this.waiting.push(job);
   }
 
@@ -333,8 +342,18 @@ export class CoordinationMachine implements Machine {
     return this.isAtRest && this.keyspace.tombstones.areWritten;
   }
 
-  whenSettled(job: () => void): void {
-    this.atRest(() => (this.isSettled ? job() : this.waitingForRows.push(job)));
+  whenSettled(job: WaitingJob): void {
+    this.atRest(() => {
+      if (this.isSettled) job();
+      else if (this.isStopped) job('stopped');
+      else this.waitingForRows.push(job);
+    });
+  }
+
+  /** No entry, load or deletion goes on from now, so no job may wait for its end. */
+  stop(): void {
+    this.isStopped = true;
+    for (const job of [...this.waiting.splice(0), ...this.waitingForRows.splice(0)]) job('stopped');
   }
 
   /** Lets later entries go on before the rows of a large deletion are written. After `due`, the caller calls `writeRows` until they are. */
@@ -382,7 +401,7 @@ export class CoordinationMachine implements Machine {
   }
 
   persist(done: (error: Error | undefined) => void): void {
-    this.whenSettled(() => this.commit(done));
+    this.whenSettled((failure) => failure ?? this.commit(done));
   }
 
   /** Begins an image of the state. Only when settled. */

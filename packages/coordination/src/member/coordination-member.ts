@@ -348,6 +348,7 @@ export class CoordinationMember implements OutputReceivers {
     this.hashes.stop();
     this.backups.stop();
     this.proposals.stop();
+    this.parts.machine.stop();
     this.replica.stop(done);
   }
 

@@ -1,7 +1,7 @@
 /** Runs the leader's work of all modules (`StateModule.lead`) while this member leads, and passes messages to it. */
 import { MalformedBytes, type ReplicaApi } from '@synod/consensus';
 import type { CoordinationMachine } from '../machine/machine.ts';
-import type { LeaderCalls } from '../service/leader-calls.ts';
+import { confirmLeadership, type LeaderCalls } from '../service/leader-calls.ts';
 import { decodeLeaderMessage, type LeaderMessage } from '../service/leader-message.ts';
 import { METHOD } from '../service/peer-calls.ts';
 import type {
@@ -70,11 +70,10 @@ export class ModuleLeadership {
       answer(undefined);
       return;
     }
-    this.parts.replica.read((failure) =>
-      this.parts.machine.atRest(() => {
-        if (failure !== undefined || this.epoch !== epoch) answer(undefined);
-        else job();
-      }),
+    confirmLeadership(
+      this.parts,
+      () => this.epoch === epoch,
+      (leads) => (leads ? job() : answer(undefined)),
     );
   }
 

@@ -235,6 +235,6 @@ export function confirmLeadership(
   done: (leads: boolean) => void,
 ): void {
   replica.read((failure: ReadBarrierFailure | undefined) =>
-    machine.atRest(() => done(failure === undefined && stillLeads())),
+    machine.atRest((stop) => done((failure ?? stop) === undefined && stillLeads())),
   );
 }

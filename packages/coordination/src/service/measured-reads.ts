@@ -4,7 +4,7 @@ import type { PageResult, RangeResult } from '../keyspace/keyspace-commands.ts';
 import type { Failure } from '../machine/commands.ts';
 import type { Machine } from '../machine/machine-api.ts';
 import type { MemberMeasurements } from './member-measurements.ts';
-import type { Completion, PacedCompletion, ServiceErrorCode, ServiceFailure } from './service-api.ts';
+import type { PacedCompletion, ServiceErrorCode, ServiceFailure } from './service-api.ts';
 
 export const READ_ERRORS: Readonly<Record<ReadBarrierFailure, ServiceErrorCode>> = {
   noLeader: 'noLeader',
@@ -16,7 +16,7 @@ export const READ_ERRORS: Readonly<Record<ReadBarrierFailure, ServiceErrorCode>>
 
 export interface MeasuredReadsParts {
   readonly replica: Pick<ReplicaApi, 'read' | 'hurry'>;
-  readonly machine: Pick<Machine, 'atRest' | 'isUnloaded'>;
+  readonly machine: Pick<Machine, 'atRest' | 'isAtRest' | 'isUnloaded'>;
   /** Whether an alarm says that this member's data is damaged, so that it must not answer. */
   readonly isCorrupt: () => boolean;
   readonly nowMs: () => number;
@@ -52,12 +52,6 @@ export class MeasuredReads {
     }
   }
 
-  /** A linearizable read of state without revisions, which is only consistent at rest. */
-  atRest<Result>(completion: Completion<Result | ServiceFailure>, read: () => Result): void {
-    const { replica, machine } = this.parts;
-    replica.read((failure) => machine.atRest(() => completion.complete(this.refusal(failure) ?? read())));
-  }
-
   /** Reads a module's state, which is only consistent at rest. */
   ofModule<Answer>(
     linearizable: boolean,
@@ -65,11 +59,11 @@ export class MeasuredReads {
     read: () => Answer,
   ): void {
     const { replica, machine } = this.parts;
-    const answer = (failure?: ReadBarrierFailure): void =>
-      machine.atRest(() => {
-        if (failure === undefined && completion.postpone?.(answer) === true) return;
+    const answer = (failure?: ReadBarrierFailure): void => {
+      if (failure === undefined && !machine.isAtRest) machine.atRest(answer);
+      else if (failure !== undefined || completion.postpone?.(answer) !== true)
         completion.complete(this.refusal(failure) ?? read());
-      });
+    };
     if (linearizable) replica.read(answer);
     else {
       replica.hurry?.();

@@ -364,7 +364,7 @@ export class MemberService implements CoordinationService {
   }
 
   leases(completion: Completion<LeaseList | Failure | ServiceFailure>, caller?: Caller): void {
-    this.reads.atRest(completion, () => this.leasesNow(caller));
+    this.reads.ofModule(true, completion, () => this.leasesNow(caller));
   }
 
   /** The caller needs read permission for the keys of all leases, because the list reveals something about them (A11). */

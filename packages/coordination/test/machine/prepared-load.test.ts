@@ -136,6 +136,36 @@ test('while the keys are dropped, ranges, watchers, hashes and commits wait, and
   assert.deepEqual(ended['hash'], ended['later hash']);
 });
 
+test('a read that waits for the load fails when the machine stops, or at once if it has no quorum', () => {
+  const [lagging, sender] = [
+    new GrowingMachine(GROWING_STATES.keys),
+    new GrowingMachine(GROWING_STATES.keys),
+  ];
+  const { machine } = lagging;
+  const reads = new MeasuredReads({
+    machine,
+    nowMs: () => 0,
+    measurements: NOTHING_MEASURED,
+    replica: { read: (done) => done('noLeader') },
+    isCorrupt: () => false,
+  });
+  const codes: unknown[] = [];
+  const completion = { complete: (result: object) => codes.push('code' in result && result.code) };
+  const ask = (): void => {
+    reads.range<never>(false, completion, assert.fail);
+    reads.ofModule<never>(false, completion, assert.fail);
+    machine.whenSettled((failure) => codes.push(failure));
+    machine.persist(() => assert.fail());
+  };
+  lagging.receive(sender.add({ lot: 1, count })).prepare?.(true);
+  ask();
+  reads.ofModule<never>(true, completion, assert.fail);
+  assert.deepEqual(codes.splice(0), ['noLeader']);
+  machine.stop();
+  ask();
+  assert.deepEqual(codes, Array(6).fill('stopped'));
+});
+
 test('large rows take a step each', () => {
   const { backend } = new MachineUnderTest();
   for (const key of [1, 2, 3]) backend.put(200, Uint8Array.of(key), new Uint8Array(1_000_000));
