@@ -14,6 +14,8 @@ import { HOW_TO_FREE_MEMORY } from '../services/health/log-words.ts';
 const WARNING_SHARE = 0.65;
 const FREE_SHARE = 0.75;
 const FULL_SHARE = 0.8;
+/** Takes the place of FULL_SHARE while a group loads a snapshot, because the load gives some of its memory back. */
+const RESTORING_SHARE = 0.95;
 /** Memory counts only as far as this part of it is objects and buffers. The allocator can use the rest again. */
 const LIVE_PART = 0.6;
 /** The next sample comes before data that arrives at this rate could reach the warning, and at least once in the interval. */
@@ -35,7 +37,7 @@ export interface MemoryWatchParts {
   readonly measure: () => Promise<readonly MemoryUse[]>;
   /** Of requests and answers under way. */
   readonly heldBytes: () => number;
-  /** Whether a group loads a snapshot. What the load takes meanwhile is not all data. */
+  /** Whether a group loads a snapshot. */
   readonly isRestoring: () => boolean;
   readonly collectGarbage: (collection: Collection) => Promise<void>;
   readonly log: Pick<Log, 'info' | 'warn'>;
@@ -84,7 +86,8 @@ export class MemoryWatch {
   async tick(nowMs: number): Promise<void> {
     if (nowMs < this.nextSampleMs) return;
     this.nextSampleMs = Number.POSITIVE_INFINITY;
-    const threshold = this.isFull ? FREE_SHARE : FULL_SHARE;
+    const fullShare = this.parts.isRestoring() ? RESTORING_SHARE : FULL_SHARE;
+    const threshold = this.isFull ? FREE_SHARE : fullShare;
     let sample = await this.sample(nowMs);
     const hasGrown = sample.liveShare >= this.collectedShare + COLLECTION_SHARE;
     const isDue = sample.share > threshold && nowMs >= this.nextCollectionMs;
@@ -173,7 +176,7 @@ export class MemoryWatch {
   }
 
   private judge(isFull: boolean, nowMs: number): void {
-    if (isFull === this.isFull || (isFull && this.parts.isRestoring())) return;
+    if (isFull === this.isFull) return;
     const { log } = this.parts;
     if (isFull)
       log.warn(`the memory is full, and no member takes more data: ${this.figures}`, {

@@ -61,6 +61,12 @@ test('AD8 the load of a snapshot stops no writes, but the data that it leaves do
   assert.equal(await after(6, { isRestoring: false }), 'failure');
 });
 
+test('AD8 a writer is refused below the limit also while a snapshot is loaded', async () => {
+  const { after } = watched();
+  await after(9, { privateBytes: 500, liveBytes: 400 });
+  assert.equal(await after(1, { privateBytes: 860, liveBytes: 750, isRestoring: true }), 'failure');
+});
+
 test('AD8 a fast writer is refused at the first sample that finds the memory full', async () => {
   const { after } = watched();
   await after(9, { privateBytes: 300, liveBytes: 200 });
