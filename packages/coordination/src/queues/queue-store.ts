@@ -4,7 +4,7 @@ import { COUNT, fieldsOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend, BackendReader } from '../backend/backend.ts';
 import { DeadlineHeap, type HeapItem, heapItem } from '../leases/deadline-heap.ts';
 import { rowOf } from '../state/field-codec.ts';
-import { asLongAs, atOnce, eachRow, type LoadSteps } from '../state/load-steps.ts';
+import { eachRow, type LoadSteps } from '../state/load-steps.ts';
 import { present } from '../state/present.ts';
 import { AMOUNT_MAX } from './command-ranges.ts';
 import {
@@ -61,6 +61,8 @@ export class QueueStore {
   readonly parts = new Map<number, QueuePart>();
   /** The highest id of a queue that this group has or has dropped. 0: none. */
   highestQueue = 0;
+  /** From `unload` until the load. The parts must not be read then. */
+  isUnloaded = false;
   readonly deadlines = new PartDeadlines();
   readonly outbox: QueueOutbox;
   readonly stories: Stories;
@@ -78,8 +80,6 @@ export class QueueStore {
   /** Shelves of purged and deleted parts that still have rows, lowest first. */
   private oldShelves: number[] = [];
   private storedStamp = 0;
-  /** From `unload` until the load. */
-  private lacksMemory = false;
 
   constructor(backend: Backend, isRevised: () => boolean, sharesRows: () => boolean) {
     this.isRevised = isRevised;
@@ -105,30 +105,23 @@ export class QueueStore {
   }
 
   /** Lets go of all that grows with the messages. Only a load may follow. */
-  clear(): void {
+  unload(): void {
+    this.isUnloaded = true;
     this.changed.clear();
     this.parts.clear();
     this.deadlines.reset([]);
     for (const window of this.windows) window.clear();
   }
 
-  /** Drops what only commands read. The broker reads the parts at any time, so they stay until the switch. */
-  unload(): void {
-    this.invocations.clear();
-    this.deduplications.clear();
-    this.lacksMemory = true;
-  }
-
   *prepareLoad(rows: BackendReader): LoadSteps<() => void> {
-    const prepared = yield* asLongAs(() => !this.lacksMemory, this.readParts(rows));
+    const parts = yield* this.readParts(rows);
     const oldShelves: number[] = [];
     yield* eachRow(rows, FACTS_TABLE, ({ key }) => oldShelves.push(secondOf(key)), rowsOf(SECTION.garbage));
     const windowLoads: (() => void)[] = [];
     for (const window of this.windows) windowLoads.push(yield* window.prepareLoad(rows));
     return () => {
-      this.clear();
-      this.lacksMemory = false;
-      const parts = prepared ?? atOnce(this.readParts(this.backend));
+      this.unload();
+      this.isUnloaded = false;
       for (const part of parts) this.parts.set(part.facts.queue, part);
       this.deadlines.reset(parts);
       this.oldShelves = oldShelves;

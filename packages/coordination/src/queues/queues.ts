@@ -41,7 +41,7 @@ const STORED_PARTS_A_TURN = 100;
 export class Queues implements ModuleState<QueueCommand, QueueResult> {
   readonly store: QueueStore;
   readonly deliveries: Deliveries;
-  /** Called inside the apply after each command, with the queues that it touched. They may only take note. */
+  /** Called after each command, unload and load, with the queues that it touched. They may only take note. */
   readonly listeners = new Set<(queues: ReadonlySet<number>) => void>();
   private readonly backend: Backend;
   private readonly keyspace: Keyspace;
@@ -61,10 +61,11 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
 
   unload(): void {
     this.store.unload();
+    this.finish();
   }
 
   load(): void {
-    this.store.clear();
+    this.store.unload();
     atOnce(this.prepareLoad(this.backend))();
   }
 

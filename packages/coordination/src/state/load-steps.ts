@@ -26,22 +26,6 @@ export function* eachRow(
   }
 }
 
-/** Takes steps while the condition holds. @returns undefined if it gave up */
-export function* asLongAs<Result>(
-  holds: () => boolean,
-  steps: LoadSteps<Result | undefined>,
-): LoadSteps<Result | undefined> {
-  try {
-    for (; holds(); yield) {
-      const step = steps.next();
-      if (step.done === true) return step.value;
-    }
-    return undefined;
-  } finally {
-    steps.return(undefined);
-  }
-}
-
 /** Joins several steps into one. */
 export function* inStrides<Result>(
   length: () => number,

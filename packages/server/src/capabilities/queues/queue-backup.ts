@@ -76,7 +76,7 @@ export class QueueBackup implements BackupShare {
   }
 
   private get open(): QueueGroup[] {
-    return [...(this.parts.broker()?.groups.served.values() ?? [])].filter((group) => !isStopped(group));
+    return [...(this.parts.broker()?.groups.open.values() ?? [])].filter((group) => !isStopped(group));
   }
 
   /** By name, without group 0. */

@@ -31,6 +31,8 @@ export function addQueueMetrics(metrics: MetricFamilies, member: QueueMember): v
   function* byQueue(read: (parts: readonly QueuePart[]) => number, labels?: Labels): Rows {
     for (const queue of broker.all()) {
       const { groups } = queue.definition;
+      // A sum without one part would look like a reset of the counters.
+      if (groups.some((group) => broker.groups.open.get(group)?.isServed === false)) continue;
       const isSpread = groups.length > 1 && groups.some((group) => broker.groups.hasPlacement(group));
       const copies = broker.copiesOf(queue);
       const valueIn = (some: readonly QueueGroup[]): number =>
@@ -65,7 +67,7 @@ export function addQueueMetrics(metrics: MetricFamilies, member: QueueMember): v
     },
   );
   metrics.gauges('synod_queue_store_bytes', 'Bytes in use in the store of a group of queues.', () =>
-    Array.from(broker.groups.served.values(), ({ number, service }) => [
+    Array.from(broker.groups.open.values(), ({ number, service }) => [
       { group: String(number) },
       service.status().storeBytesUsed,
     ]),

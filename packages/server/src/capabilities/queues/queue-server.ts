@@ -200,7 +200,7 @@ export class QueueServer implements SqsFrontParts {
 
   /** Resolves when other members have the answers to what they had asked before `stop`. */
   async untilAnswered(): Promise<void> {
-    await Promise.all(Array.from(this.broker?.groups.served.values() ?? [], (group) => group.untilUnused()));
+    await Promise.all(Array.from(this.broker?.groups.open.values() ?? [], (group) => group.untilUnused()));
   }
 
   /** Before this member serves, the other one must ask another host. */

@@ -83,7 +83,7 @@ export class SpreadBackup implements BackupShare {
   }
 
   private marksOfGroupZero(): string | undefined {
-    return this.parts.broker()?.groups.served.get(0)?.state.store.outbox.marks;
+    return this.parts.broker()?.groups.open.get(0)?.state.store.outbox.marks;
   }
 
   /** Undefined: no quorum tells them. */

@@ -2,8 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import { persistently, until } from '@synod/network/test/until.ts';
+import { GroupCopies } from '../../../src/capabilities/queues/broker/group-copies.ts';
 import { run } from '../../cli/client/recorded-terminal.ts';
+import { stateOf } from '../../member/module-state.ts';
 import { TestCluster } from '../../member/test-cluster.ts';
 import { invocation, type Refused, TestQueue } from './queue-client.ts';
 import { ANY_PORT, clientAt, queueMember } from './queue-member.ts';
@@ -32,6 +35,29 @@ test('Q27 groups, counts and ids hold at every member and over a restart; withou
   await Promise.all(
     calls.map((call) => assert.rejects(call, ({ answer }: Refused) => answer.status === 503)),
   );
+});
+
+test('while a restore has dropped the messages of a copy, no client finds its queues empty', async (context) => {
+  const { client, services, pass, metrics, untilWaiting } = await queueMember(context);
+  const [full, empty] = [
+    await client.queue({}, { 'synod:group': '1' }),
+    await client.queue({}, { 'synod:group': '1' }),
+  ];
+  await full.sendAll('a');
+  await pass(1);
+  const poll = empty.call('ReceiveMessage', { WaitTimeSeconds: 20 });
+  await untilWaiting(empty, 1);
+  const state = await stateOf(services[1]!, queuesModule);
+  state.beforeCommit();
+  state.unload();
+  const asked = context.mock.method(GroupCopies.prototype, 'routeTo');
+  const counts = full.counts();
+  await until(() => asked.mock.callCount() > 12);
+  assert.doesNotMatch(await metrics(), /^synod_queue_messages/m);
+  state.load();
+  assert.deepEqual([await counts, await full.bodies()], [[1, 0, 0], ['a']]);
+  await empty.send('b');
+  assert.equal((await poll).Messages![0]!.Body, 'b');
 });
 
 test('a full store refuses sends, leaves keys alone, and takes sends again once it is emptied', async (context) => {

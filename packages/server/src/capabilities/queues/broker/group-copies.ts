@@ -17,11 +17,13 @@ export type CopiesHost = Pick<BasicHost, 'service' | 'follow' | 'process' | 'rea
 };
 
 export class GroupCopies {
-  /** By number: the copies that take requests. Group 0 is at every member, and in no worker. */
+  /** By number. Group 0 is at every member, and in no worker. */
+  readonly open = new Map<number, QueueGroup>();
+  /** The open copies that take requests. A copy takes none while a restore has dropped its messages. */
   readonly served = new Map<number, QueueGroup>();
   /** Called inside the apply after each command of a group, with the queues that it touched. They may only take note. */
   readonly listeners: ((group: QueueGroup, queues: ReadonlySet<number>) => void)[] = [];
-  /** Called when a copy takes no more requests. */
+  /** Called when a copy stops taking requests. */
   readonly endListeners: (() => void)[] = [];
   private readonly host: CopiesHost;
   private readonly kept = new Map<number, PlacedGroup>();
@@ -74,15 +76,15 @@ export class GroupCopies {
     let group: QueueGroup | undefined;
     let hasEnded = false;
     const listener = (queues: ReadonlySet<number>): void => {
-      if (group !== undefined) for (const one of this.listeners) one(group, queues);
+      if (group === undefined) return;
+      this.setServed(group, !group.state.store.isUnloaded);
+      if (group.isServed) for (const one of this.listeners) one(group, queues);
     };
     const end = (): void => {
       hasEnded = true;
-      if (!group?.isServed) return;
-      group.isServed = false;
-      group.state.listeners.delete(listener);
-      this.served.delete(number);
-      for (const one of this.endListeners) one();
+      if (!group?.state.listeners.delete(listener)) return;
+      this.open.delete(number);
+      this.setServed(group, false);
     };
     closing?.addEventListener('abort', end);
     this.host.follow(
@@ -91,7 +93,8 @@ export class GroupCopies {
         if (hasEnded) return;
         group = new QueueGroup(number, service, state, clockOf(this.host.service));
         state.listeners.add(listener);
-        this.served.set(number, group);
+        this.open.set(number, group);
+        this.setServed(group, true);
       },
       service,
     );
@@ -101,5 +104,15 @@ export class GroupCopies {
         await group?.untilUnused(closing);
       },
     };
+  }
+
+  private setServed(group: QueueGroup, isServed: boolean): void {
+    if (group.isServed === isServed) return;
+    group.isServed = isServed;
+    if (isServed) this.served.set(group.number, group);
+    else {
+      this.served.delete(group.number);
+      for (const one of this.endListeners) one();
+    }
   }
 }

@@ -41,7 +41,7 @@ const REPEATABLE = {
   highestQueue: ({ group }: AskedCopy, _input: object) => group.state.store.highestQueue,
 
   lastNumber: ({ group }: AskedCopy, { part }: { readonly part: number }) =>
-    group.state.store.parts.get(part)?.facts.lastNumber ?? 0,
+    group.parts.get(part)?.facts.lastNumber ?? 0,
 
   letterMarks: ({ group }: AskedCopy, _input: object) => group.state.store.outbox.marks,
 
@@ -50,7 +50,7 @@ const REPEATABLE = {
 
   /** The ready messages that a receive would get first. */
   nextMessages: ({ group }: AskedCopy, { part, count }: { readonly part: number; readonly count: number }) =>
-    (group.state.store.parts.get(part)?.order.next(count) ?? []).map(({ number, source }) => ({
+    (group.parts.get(part)?.order.next(count) ?? []).map(({ number, source }) => ({
       number,
       source,
     })),

@@ -37,7 +37,7 @@ export async function skipLostIds(broker: QueueBroker, highest: number): Promise
 
 /** Stores a definition again until its version is above that of lost settings in the group. */
 export async function skipLostVersions(broker: QueueBroker, group: QueueGroup, id: number): Promise<void> {
-  const part = group.state.store.parts.get(id);
+  const part = group.parts.get(id);
   if (part === undefined) return;
   const known = [part.facts.settings, part.gate.rules] as const;
   const behind = (): DefinedQueue | undefined => {

@@ -50,7 +50,7 @@ export function countParts(
   { parts }: { readonly parts: readonly number[] },
 ): PartCounts[] {
   return parts
-    .flatMap((id) => group.state.store.parts.get(id) ?? [])
+    .flatMap((id) => group.parts.get(id) ?? [])
     .map((part) => ({
       part: part.facts.queue,
       ...part.counts,
@@ -71,7 +71,7 @@ export function listMessages(
   { group }: AskedCopy,
   input: { readonly part: number; readonly from: number; readonly count: number; readonly bytesMax: number },
 ): { readonly messages: StoredMessage[]; readonly next: number | undefined } {
-  const part = group.state.store.parts.get(input.part);
+  const part = group.parts.get(input.part);
   const messages: StoredMessage[] = [];
   if (part === undefined) return { messages, next: undefined };
   let bytes = 0;
@@ -89,7 +89,7 @@ export function listDeadLetters(
   { group }: AskedCopy,
   { part: id, source, first, last }: OfPart<{ first: number; last: number }>,
 ): { readonly messages: StoredMessage[]; readonly next: number | undefined } {
-  const part = group.state.store.parts.get(id);
+  const part = group.parts.get(id);
   const messages: StoredMessage[] = [];
   if (part === undefined) return { messages, next: undefined };
   let next = first;
@@ -111,8 +111,8 @@ export function findJob(
   { group }: AskedCopy,
   { part: queue, source, id }: OfPart<{ id: string }>,
 ): (StoredMessage & { readonly story: MessageStory }) | StoredEnd | undefined {
-  const { parts, outbox } = group.state.store;
-  const part = parts.get(queue);
+  const { outbox } = group.state.store;
+  const part = group.parts.get(queue);
   const record = part?.job(id, source);
   if (part === undefined || record === undefined) return undefined;
   const { number, end } = record;
@@ -127,7 +127,7 @@ export async function awaitJob(
   { broker, group, client }: AskedCopy,
   input: OfPart<{ id: string; number: number | undefined; endStamp: number | undefined; waitMs: number }>,
 ): Promise<void> {
-  const record = group.state.store.parts.get(input.part)?.job(input.id, input.source);
+  const record = group.parts.get(input.part)?.job(input.id, input.source);
   const hasLeft =
     record?.end?.stamp !== input.endStamp || (input.number !== undefined && record === undefined);
   if (group.isServed && !hasLeft) await broker.receivers.awaitJob(input.id, client, input.waitMs);
@@ -138,7 +138,7 @@ export function searchMessages(
   { group }: AskedCopy,
   { part: queue, source, id, from }: OfPart<{ id: string; from: number }>,
 ): { readonly found?: StoredMessage; readonly next?: number } {
-  const part = group.state.store.parts.get(queue);
+  const part = group.parts.get(queue);
   const isMessageId = MESSAGE_ID.test(id);
   if (part === undefined || (!isMessageId && (source !== 0 || part.deadLetters.size === 0))) return {};
   let next = from;

@@ -42,8 +42,8 @@ export class QueueGroup {
   readonly service: CoordinationService;
   readonly state: Queues;
   readonly lateLetters: LateLetters;
-  /** False for good once the group moves away or closes. Begin nothing more then. */
-  isServed = true;
+  /** Whether it is in `GroupCopies.served`. Begin nothing otherwise. */
+  isServed = false;
   /** The commands and questions that are under way. */
   users = 0;
   private readonly clock: TimerClock;
@@ -75,6 +75,13 @@ export class QueueGroup {
     return this.isServed && leads(this.service);
   }
 
+  /** By queue. @throws SqsError at work that has outlasted `isServed`, because a missing part would mean an empty queue */
+  get parts(): ReadonlyMap<number, QueuePart> {
+    const { store } = this.state;
+    if (store.isUnloaded) throw unavailable('it loads a snapshot');
+    return store.parts;
+  }
+
   /** It looks between turns, so it does not take the moment between two steps of a request for its end. */
   async untilUnused(calledOff?: AbortSignal): Promise<void> {
     do await this.clock.pause(UNUSED_POLL_MS);
@@ -83,7 +90,7 @@ export class QueueGroup {
 
   /** A purge or a snapshot replaces the object, so do not keep it. */
   partOf({ id }: DefinedQueue): QueuePart | undefined {
-    return this.state.store.parts.get(id);
+    return this.parts.get(id);
   }
 
   isConfigured(queue: DefinedQueue): boolean {

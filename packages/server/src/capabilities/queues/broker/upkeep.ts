@@ -71,7 +71,7 @@ export class QueueUpkeep {
       this.emptyOutbox(group);
       this.emptyInlets(
         group,
-        busy.filter((id) => group.state.store.parts.has(id)),
+        busy.filter((id) => group.parts.has(id)),
       );
       if (group.leads) this.begin(`parts of group ${group.number}`, () => this.mendParts(group));
     }
@@ -117,13 +117,12 @@ export class QueueUpkeep {
   }
 
   private async mendParts(group: QueueGroup): Promise<void> {
-    const { store } = group.state;
-    const ids = [...store.parts.keys()];
-    await skipLostIds(this.broker, store.highestQueue);
+    const ids = [...group.parts.keys()];
+    await skipLostIds(this.broker, group.state.store.highestQueue);
     for (const [at, id] of ids.entries()) {
       if (at > 0 && at % QUEUES_A_STEP === 0) await this.broker.clock.pause(0);
       if (!group.isServed) return;
-      const settings = store.parts.get(id)?.facts.settings;
+      const settings = group.parts.get(id)?.facts.settings;
       const seen = this.broker.withId(id);
       if (settings !== undefined && seen !== undefined && this.agreed.get(settings) === seen) continue;
       await skipLostVersions(this.broker, group, id);

@@ -36,7 +36,7 @@ export function addTopicMetrics(
     'synod_queue_outbox_messages',
     'Messages that wait in a group for a queue of another group.',
     () =>
-      [...broker.groups.served.values()].map(({ number, state: { store } }) => {
+      [...broker.groups.open.values()].map(({ number, state: { store } }) => {
         const waitingFor = (to: number): number => store.outbox.postedTo(to) - store.outbox.handedOverTo(to);
         return [{ group: String(number) }, store.outbox.targets.reduce((sum, to) => sum + waitingFor(to), 0)];
       }),
