@@ -38,11 +38,14 @@ test('Q27 groups, counts and ids hold at every member and over a restart; withou
 });
 
 test('while a restore has dropped the messages of a copy, no client finds its queues empty', async (context) => {
-  const { client, services, pass, metrics, untilWaiting } = await queueMember(context);
+  const { client, services, pass, metrics, untilWaiting } = await queueMember(context, {
+    sqs: { groups: 2 },
+  });
   const [full, empty] = [
     await client.queue({}, { 'synod:group': '1' }),
     await client.queue({}, { 'synod:group': '1' }),
   ];
+  await client.queue({}, { 'synod:parts': '2' });
   await full.sendAll('a');
   await pass(1);
   const poll = empty.call('ReceiveMessage', { WaitTimeSeconds: 20 });
