@@ -115,7 +115,7 @@ export class MemberService implements CoordinationService {
   /** The epoch that the replica reported last. Monotonic. */
   term = 0;
   isLearner = false;
-  isTakingSnapshot = false;
+  private wasTakingSnapshot = false;
 
   constructor(parts: MemberServiceParts) {
     this.parts = parts;
@@ -156,9 +156,13 @@ export class MemberService implements CoordinationService {
     return this.parts.proposals.pendingCount;
   }
 
-  /** Every call asks for this, so it is computed once a tick. */
+  get isTakingSnapshot(): boolean {
+    return this.wasTakingSnapshot || this.parts.machine.isUnloaded;
+  }
+
+  /** Every call asks for the activity, so it is computed once a tick. */
   tick({ receivingSnapshotFrom, isRestoring }: ReplicaActivity): void {
-    this.isTakingSnapshot = isRestoring || receivingSnapshotFrom !== undefined;
+    this.wasTakingSnapshot = isRestoring || receivingSnapshotFrom !== undefined;
   }
 
   /** The replica's role, leader or epoch changed. */

@@ -276,7 +276,7 @@ export interface CoordinationService {
   readonly isCutOff: boolean;
   /** Writes at this member have lately waited for seconds, and no entry was applied. */
   readonly isStalled?: boolean;
-  /** At the last tick, a snapshot was arriving or being restored. A transfer whose sender has died may still count. */
+  /** The state is dropped, or at the last tick a snapshot was arriving or being restored. A transfer whose sender has died may still count. */
   readonly isTakingSnapshot?: boolean;
   /** See `ReplicaApi.distanceFactor`. */
   readonly distanceFactor: number;

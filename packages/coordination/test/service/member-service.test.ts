@@ -169,6 +169,16 @@ function recorder<Result extends { readonly kind: string }>() {
 const small = put(Uint8Array.of(1));
 const READ: RangeQuery = rangeQuery({ from: key('k'), to: undefined });
 
+test('a member takes a snapshot from the moment at which it drops its state, not from the next tick', () => {
+  const { service, machine } = serviceUnderTest();
+  const image = machine.capture();
+  const restore = machine.beginRestore(image.index);
+  for (let piece = image.next(); piece !== undefined; piece = image.next()) restore.write(piece);
+  assert.equal(service.isTakingSnapshot, false);
+  restore.prepare?.(true);
+  assert.equal(service.isTakingSnapshot, true);
+});
+
 test('V2 a retried proposal is the same bytes, takes effect once, and is answered once', () => {
   const { service, proposals, submitted, apply, machine } = serviceUnderTest();
   const answer = recorder<{ kind: string }>();
