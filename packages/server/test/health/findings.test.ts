@@ -237,7 +237,7 @@ const CASES: readonly (readonly [Survey, without: string, ...findings: RegExp[]]
     // What filled the store is not committed yet.
     surveyOf([storing(1, [{ member: 'm1', kind: 'noSpace', isAutomatic: true }]), {}, {}]),
     '',
-    /^failure Alarm NOSPACE: the store of group q is full at m1/,
+    /^failure Alarm NOSPACE: the store of group q is full at m1, or that member's memory was full/,
   ],
   [
     surveyOf([storing(60, [{ member: 'm1', kind: 'noSpace', isAutomatic: true }], true), {}, {}]),

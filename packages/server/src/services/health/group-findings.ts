@@ -17,6 +17,7 @@ import {
   type SurveyedGroup,
   spareOf,
 } from '@synod/coordination/control/survey.ts';
+import { FULL_STORE_SHARE } from '@synod/coordination/limits.ts';
 import { namespaceOfGroup } from '@synod/coordination/namespaces/namespaces-module.ts';
 import { counted, listText, percentText } from '@synod/dashboard/text/quantities.ts';
 import { degraded, failure, type HealthFinding, warning } from '../../host/health.ts';
@@ -202,8 +203,13 @@ function ofNoSpace(survey: Survey, group: string, alarm: StoreReport['alarms'][n
   const store = survey.listed.find(({ id }) => id === alarm.member)?.report?.replicas[group]?.store;
   if (alarm.isAutomatic && store?.isMemoryFull)
     return failure(`Alarm NOSPACE: the memory of ${member} is full, so writes fail.`, HOW_TO_FREE_MEMORY);
+  const fact = `Alarm NOSPACE: the store of group ${group} is full at ${member}`;
+  const remedy =
+    howToFree(group) + (group === FIRST_GROUP ? ' If the alarm stays, run `synod alarm disarm`.' : '');
+  const looksFull = store?.quotaBytes && store.usedBytes >= FULL_STORE_SHARE * store.quotaBytes;
+  if (!alarm.isAutomatic || looksFull) return failure(`${fact}, so writes fail.`, remedy);
   return failure(
-    `Alarm NOSPACE: the store of group ${group} is full at ${member}, so writes fail.`,
-    howToFree(group) + (group === FIRST_GROUP ? ' If the alarm stays, run `synod alarm disarm`.' : ''),
+    `${fact}, or that member's memory was full, so writes fail.`,
+    `An alarm for memory ends once ${member} runs and has caught up. For a full store: ${remedy}`,
   );
 }
