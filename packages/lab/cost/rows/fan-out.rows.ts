@@ -241,7 +241,6 @@ export const ROWS: readonly CostRow[] = [
         limitBytes: 512 * MIB,
         measure: async () => [{ privateBytes: bytes, liveBytes: bytes, heapShare: 0 }],
         heldBytes: () => 0,
-        isRestoring: () => false,
         collectGarbage: async () => {},
         log: { info() {}, warn() {} },
       });

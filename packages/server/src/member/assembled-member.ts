@@ -535,6 +535,7 @@ export class AssembledMember implements MemberLife {
       transport: this.agreedTransport,
       machine: this.machine,
       electionTicks: this.electionTicks,
+      memoryBytes: () => this.serving?.memoryBytes() ?? 0,
       peers: this.peers,
       awaitsState,
       stateBytes: () => this.storage.backend.sizes().usedBytes,

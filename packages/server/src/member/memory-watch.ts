@@ -37,8 +37,6 @@ export interface MemoryWatchParts {
   readonly measure: () => Promise<readonly MemoryUse[]>;
   /** Of requests and answers under way. */
   readonly heldBytes: () => number;
-  /** Whether a group loads a snapshot. */
-  readonly isRestoring: () => boolean;
   readonly collectGarbage: (collection: Collection) => Promise<void>;
   readonly log: Pick<Log, 'info' | 'warn'>;
 }
@@ -57,10 +55,12 @@ interface Sample {
 
 export class MemoryWatch {
   isFull = false;
+  /** Of all processes, at the last sample. */
+  privateBytes = 0;
   private readonly parts: MemoryWatchParts;
   /** Oldest first. */
   private samples: Sample[] = [];
-  private privateBytes = 0;
+  private isRestoring = false;
   private nextSampleMs = 0;
   private nextCollectionMs = 0;
   /** The least `liveShare` since the last forced collection. */
@@ -86,9 +86,9 @@ export class MemoryWatch {
   async tick(nowMs: number): Promise<void> {
     if (nowMs < this.nextSampleMs) return;
     this.nextSampleMs = Number.POSITIVE_INFINITY;
-    const fullShare = this.parts.isRestoring() ? RESTORING_SHARE : FULL_SHARE;
-    const threshold = this.isFull ? FREE_SHARE : fullShare;
     let sample = await this.sample(nowMs);
+    const fullShare = this.isRestoring ? RESTORING_SHARE : FULL_SHARE;
+    const threshold = this.isFull ? FREE_SHARE : fullShare;
     const hasGrown = sample.liveShare >= this.collectedShare + COLLECTION_SHARE;
     const isDue = sample.share > threshold && nowMs >= this.nextCollectionMs;
     // Under a stream of large buffers, V8's own collections come too late for the limit. Reads and refused writes leave them too.
@@ -151,8 +151,10 @@ export class MemoryWatch {
   private async sample(atMs: number): Promise<Sample> {
     const { measure, heldBytes, limitBytes } = this.parts;
     const uses = await measure();
-    const sum = (field: keyof MemoryUse): number => uses.reduce((total, use) => total + use[field], 0);
+    const sum = (field: 'privateBytes' | 'liveBytes'): number =>
+      uses.reduce((total, use) => total + use[field], 0);
     this.privateBytes = sum('privateBytes');
+    this.isRestoring = uses.some(({ isRestoring }) => isRestoring);
     const usedWithout = (bytes: number): number =>
       Math.min(this.privateBytes - bytes, (sum('liveBytes') - bytes) / LIVE_PART);
     const shareOf = (bytes: number): number =>
@@ -176,7 +178,8 @@ export class MemoryWatch {
   }
 
   private judge(isFull: boolean, nowMs: number): void {
-    if (isFull === this.isFull) return;
+    // A restore may have dropped a state that it is about to load again.
+    if (isFull === this.isFull || (this.isFull && this.isRestoring)) return;
     const { log } = this.parts;
     if (isFull)
       log.warn(`the memory is full, and no member takes more data: ${this.figures}`, {

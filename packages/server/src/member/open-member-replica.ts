@@ -49,6 +49,8 @@ export interface ReplicaOwner {
   readonly identity: MemberIdentity;
   readonly tuning: MemberTuning;
   readonly electionTicks: number;
+  /** The private memory of the member and its workers, at the last sample. */
+  readonly memoryBytes?: () => number;
   /** An observer needs it. */
   readonly peers?: Pick<PeerBook, 'memberIds'>;
 }
@@ -109,7 +111,8 @@ function open(owner: ReplicaOwner, request: GroupReplicaRequest): Promise<Opened
       {
         thriftyTimer: (job) => setTimeout(job, THRIFTY_INTERVAL_MS),
         mayHoldTwoStates: () =>
-          request.machine.appliedIndex === 0 || memoryShare(memoryLimit) <= TWO_STATES_MEMORY_SHARE,
+          request.machine.appliedIndex === 0 ||
+          memoryShare(memoryLimit, owner.memoryBytes?.()) <= TWO_STATES_MEMORY_SHARE,
         ...request,
         ...journalOptions(owner, request),
         electionTimeoutTicks: electionTicks,

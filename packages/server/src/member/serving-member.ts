@@ -134,6 +134,7 @@ export class ServingMember {
   private readonly stopped = new AbortController();
   private timer: NodeJS.Timeout | undefined;
   private endReminders: (() => void) | undefined;
+  readonly memoryBytes = (): number => this.memory?.privateBytes ?? 0;
 
   constructor(parts: ServingMemberParts) {
     const { config, identity, transport, storage, observing } = parts;
@@ -251,10 +252,11 @@ export class ServingMember {
     if (!tuning.ownsProcess && config.memoryBytesMax === undefined) return undefined;
     const watch = new MemoryWatch({
       limitBytes: memoryLimitOf(config),
-      measure: async () => [await memoryUse(), ...((await this.workers?.memoryUses()) ?? [])],
+      measure: async () => [
+        await memoryUse([this.member.replica, ...this.ownGroups.replicas]),
+        ...((await this.workers?.memoryUses()) ?? []),
+      ],
       heldBytes: () => this.host.admission.clientBytes,
-      isRestoring: () =>
-        [this.member.replica, ...this.ownGroups.replicas].some(({ activity }) => activity.isRestoring),
       collectGarbage: async (collection) =>
         void (await Promise.all([this.workers?.collectGarbage(collection), collectGarbage(collection)])),
       log,
@@ -310,7 +312,14 @@ export class ServingMember {
   private surroundings(settings: SharedSettings): GroupSurroundings {
     const { parts, member: cluster, disk } = this;
     const onMalformed = (from: string): void => parts.metrics.peers.receiveFailed(from);
-    return groupSurroundings({ ...parts, cluster, settings, disk, onMalformed });
+    return groupSurroundings({
+      ...parts,
+      cluster,
+      settings,
+      disk,
+      onMalformed,
+      memoryBytes: this.memoryBytes,
+    });
   }
 
   private makeWorkers(): WorkerPool | undefined {
@@ -326,6 +335,7 @@ export class ServingMember {
       journalSegmentBytes: tuning.journalSegmentBytes,
       capabilities: protocols.inWorkers,
       isMemoryFull: () => this.memory?.isFull === true,
+      memoryBytes: this.memoryBytes,
       damaged: (...damage) => parts.damaged(new Damage(...damage)),
     });
     this.ownGroups.elsewhere = (name) => workers.copyOf(name);

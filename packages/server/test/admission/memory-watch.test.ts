@@ -24,7 +24,6 @@ function watched() {
       { privateBytes: 100, liveBytes: 50, heapShare: 0 },
     ],
     heldBytes: () => world.held,
-    isRestoring: () => world.isRestoring,
     collectGarbage: async (collection) => {
       world.garbage = collection === 'thorough' ? 0 : world.floating;
       world.collections[collection]++;
@@ -65,6 +64,14 @@ test('AD8 a writer is refused below the limit also while a snapshot is loaded', 
   const { after } = watched();
   await after(9, { privateBytes: 500, liveBytes: 400 });
   assert.equal(await after(1, { privateBytes: 860, liveBytes: 750, isRestoring: true }), 'failure');
+});
+
+test('AD8 a full member stays full while a restore has dropped its state', async () => {
+  const { after } = watched();
+  await after(9, { privateBytes: 500, liveBytes: 400 });
+  assert.equal(await after(9, { privateBytes: 720, liveBytes: 600 }), 'failure');
+  assert.equal(await after(9, { liveBytes: 100, isRestoring: true }), 'failure');
+  assert.equal(await after(9, { isRestoring: false }), 'fine');
 });
 
 test('AD8 a fast writer is refused at the first sample that finds the memory full', async () => {

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { getHeapStatistics, type HeapInfo, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Worker } from 'node:worker_threads';
+import type { Replica } from '@synod/consensus';
 
 export interface MemoryUse {
   /** As the system counts it. It falls little when data is deleted, because the allocator keeps the pages. */
@@ -11,6 +12,8 @@ export interface MemoryUse {
   readonly liveBytes: number;
   /** Of the fullest heap, from 0 to 1. At 1 the process ends, however much memory the machine has. */
   readonly heapShare: number;
+  /** Whether a group loads a snapshot, so that the figures will change much. */
+  readonly isRestoring?: boolean;
 }
 
 /** The buffers of these threads are transfers, and never stored data. They do not count in `liveBytes`. */
@@ -21,7 +24,7 @@ process.on('worker', (thread) => {
   threads.add(thread.once('exit', () => threads.delete(thread)));
 });
 
-export async function memoryUse(): Promise<MemoryUse> {
+export async function memoryUse(replicas: readonly Replica[] = []): Promise<MemoryUse> {
   // A thread may end meanwhile, and Node before 22.16 cannot ask one.
   const asked = await Promise.allSettled(Array.from(threads, heapOf));
   const heaps = [
@@ -32,13 +35,20 @@ export async function memoryUse(): Promise<MemoryUse> {
     privateBytes: privateBytes(),
     liveBytes: heaps.reduce((sum, heap) => sum + heap.used_heap_size + heap.external_memory, 0),
     heapShare: Math.max(...heaps.map((heap) => heap.used_heap_size / heap.heap_size_limit)),
+    isRestoring: replicas.some(({ activity }) => activity.isRestoring),
   };
 }
 
-/** The larger of two shares: what this process takes of the limit, and how full its main heap is. */
-export function memoryShare(limitBytes: number): number {
+/**
+ * The larger of two shares: what the member takes of the limit, and how full this process's main heap is.
+ * @param sampledBytes of the member with its workers. This process may have grown since
+ */
+export function memoryShare(limitBytes: number, sampledBytes = 0): number {
   const heap = getHeapStatistics();
-  return Math.max(privateBytes() / limitBytes, heap.used_heap_size / heap.heap_size_limit);
+  return Math.max(
+    Math.max(privateBytes(), sampledBytes) / limitBytes,
+    heap.used_heap_size / heap.heap_size_limit,
+  );
 }
 
 async function heapOf(thread: Worker): Promise<HeapInfo> {

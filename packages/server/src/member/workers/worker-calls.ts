@@ -95,6 +95,8 @@ export interface ParentFacts {
   readonly round: number;
   readonly diskTrouble: string | undefined;
   readonly isMemoryFull: boolean;
+  /** See `ReplicaOwner.memoryBytes`. */
+  readonly memoryBytes: number;
   readonly time: Readonly<Record<keyof ClusterTime, number>>;
   /** The members that it has a link to. */
   readonly peers: ReadonlyMap<string, PeerFacts>;

@@ -45,6 +45,7 @@ export interface WorkerPoolParts
   /** The names of the capabilities that run in workers. */
   readonly capabilities: readonly string[];
   readonly isMemoryFull: () => boolean;
+  readonly memoryBytes: () => number;
 }
 
 export class WorkerPool implements Protocol {
@@ -237,6 +238,7 @@ export class WorkerPool implements Protocol {
       round: cluster.voterReports.round,
       diskTrouble: host.health.diskTrouble(),
       isMemoryFull: this.parts.isMemoryFull(),
+      memoryBytes: this.parts.memoryBytes(),
       time: { nowMs: host.time.nowMs(), passedMs: host.time.passedMs() },
       peers: new Map(transport.connectedPeers.map((peer) => [peer, this.peerFacts(peer)])),
     };

@@ -112,6 +112,7 @@ export class RunningWorker {
       config,
       identity,
       electionTicks,
+      memoryBytes: () => cluster.facts.memoryBytes,
       tuning: journalSegmentBytes ? { journalSegmentBytes } : {},
     };
     const settings = sharedSettings(owner, disk, () =>
@@ -155,7 +156,7 @@ export class RunningWorker {
       diskFigures: (from, bytes) => this.disk.hear(from, bytes),
       copies: () => groups.copies(),
       async memoryUse() {
-        const use = await memoryUse();
+        const use = await memoryUse(groups.replicas);
         // What clients hold here is no stored data.
         return { ...use, liveBytes: Math.max(0, use.liveBytes - host.admission.clientBytes) };
       },
