@@ -400,8 +400,11 @@ export class CoordinationMachine implements Machine {
     return this.isAtRest ? this.opened.prepareCommit() : 0;
   }
 
+  /** Does not call back if the machine stops before it is settled. */
   persist(done: (error: Error | undefined) => void): void {
-    this.whenSettled((failure) => failure ?? this.commit(done));
+    this.whenSettled((failure) => {
+      if (failure === undefined) this.commit(done);
+    });
   }
 
   /** Begins an image of the state. Only when settled. */
