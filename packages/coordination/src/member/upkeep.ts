@@ -14,7 +14,7 @@ const WRITTEN_AHEAD_SHARE = 1 / 4;
 /** Beside clients, a sweep commits scattered rows at this share. The journal would wait long behind a commit of more pages. */
 const SWEPT_SHARE = 1 / 40;
 /** It commits neighbouring rows at this share. They take few pages, but to pass them to the store holds the thread. */
-const SWEPT_NEIGHBOURS_SHARE = 1 / 5;
+const SWEPT_NEIGHBOURS_SHARE = 1 / 10;
 /** Its steps then have this share of their rows. */
 const SWEEP_STEP_SHARE = 1 / 5;
 

@@ -194,7 +194,7 @@ test('a sweep makes small commits beside clients, and larger ones if they write 
       rowsOfFirstCommit(false, 0, false),
       rowsOfFirstCommit(false, 0, true, false),
     ],
-    [5, 105, 800, 800, 40],
+    [5, 105, 800, 800, 20],
   );
 });
 
