@@ -254,7 +254,7 @@ export class Http2Stream {
     this.queue.push(bytes);
     this.queuedBytes += bytes.length;
     sender.queuedMore(this, bytes.length);
-    this.roomDenied = this.queuedBytes > sender.limits.streamQueueBytes;
+    this.roomDenied ||= this.queuedBytes > sender.limits.streamQueueBytes;
     return !this.roomDenied;
   }
 

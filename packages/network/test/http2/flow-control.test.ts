@@ -102,7 +102,9 @@ describe('what we send', () => {
     assert.equal(stream.write(Buffer.alloc(1000)), false);
     peer.send(windowUpdate(1, 1400));
     assert.deepEqual(events, []);
-    peer.send(windowUpdate(1, 100));
+    // A small write that fits must not cancel the report, for which the first writer still waits.
+    assert.equal(stream.write(Buffer.alloc(10)), false);
+    peer.send(windowUpdate(1, 110));
     assert.deepEqual(events, ['writable']);
   });
 
