@@ -14,6 +14,8 @@ export const QUIET_AFTER_MS = 20;
 export const BULK_TURN_MS = 2;
 /** Otherwise bulk work gets this share of the thread's time. */
 export const BULK_SHARE = 1 / 5;
+/** Beside other bulk work, work that nobody waits for pauses this long before each step. */
+export const GIVE_WAY_MS = 50;
 
 export interface TurnClock {
   nowMs(): number;
@@ -41,6 +43,8 @@ export class SpareTime {
   private creditedAtMs = 0;
   private hasNewDemand = false;
   private quietFromMs = 0;
+  /** `later` was called since work last gave way. */
+  private hasAwaitedWork = false;
 
   constructor(clock: SpareClock) {
     this.clock = clock;
@@ -63,6 +67,23 @@ export class SpareTime {
    * @param spentMs what the work has taken outside its steps, such as the time of a commit
    */
   later(step: () => void, spentMs = 0): void {
+    this.hasAwaitedWork = true;
+    this.plan(step, spentMs);
+  }
+
+  /** As `later`, for work that nobody waits for. It gives way to a backup, a snapshot or a compaction. */
+  last(step: () => void): void {
+    if (this.hasAwaitedWork) this.clock.setTimeout(() => this.plan(step, 0), GIVE_WAY_MS);
+    else this.plan(step, 0);
+    this.hasAwaitedWork = false;
+  }
+
+  /** As `later`, for the code that follows an `await`. */
+  turn(): Promise<void> {
+    return new Promise((resolve) => this.later(resolve));
+  }
+
+  private plan(step: () => void, spentMs: number): void {
     this.steps.push(step);
     // Work that has waited for a disk or a client has paid its debts meanwhile, and has saved nothing.
     if (!this.isPlanned) this.earn(0);
@@ -70,11 +91,6 @@ export class SpareTime {
     if (this.isPlanned) return;
     this.isPlanned = true;
     this.clock.defer(this.beginTurn);
-  }
-
-  /** As `later`, for the code that follows an `await`. */
-  turn(): Promise<void> {
-    return new Promise((resolve) => this.later(resolve));
   }
 
   private earn(creditMsMax: number): void {

@@ -1,7 +1,7 @@
 /** What bulk work gets of a thread's time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BULK_SHARE, BULK_TURN_MS, SpareTime, TURN_MS } from '../../src/time/spare-time.ts';
+import { BULK_SHARE, BULK_TURN_MS, GIVE_WAY_MS, SpareTime, TURN_MS } from '../../src/time/spare-time.ts';
 
 const SPAN_MS = 10_000;
 const STEP_MS = 0.5;
@@ -57,4 +57,31 @@ test('clients that fill the thread do not starve it', () => {
 test('time that the work has spent outside its steps counts against its share', () => {
   assert.equal(run({ everyMs: 5, spentMs: STEP_MS }).share, BULK_SHARE / 2);
   assert.equal(run({ spentMs: STEP_MS }).share, 1);
+});
+
+test('work that nobody waits for gives way to other work, goes on slowly, and then gets all the time', () => {
+  let nowMs = 0;
+  const jobs: { atMs: number; job(): void }[] = [];
+  const plan = (job: () => void, delayMs = 0) => {
+    jobs.push({ atMs: nowMs + delayMs, job });
+    return { unref() {} };
+  };
+  const spare = new SpareTime({ nowMs: () => nowMs, defer: plan, setTimeout: plan, afterPromises: plan });
+  const steps = { beside: 0, alone: 0 };
+  spare.later(function step() {
+    nowMs += STEP_MS;
+    if (nowMs < SPAN_MS) spare.later(step);
+  });
+  spare.last(function step() {
+    steps[nowMs < SPAN_MS ? 'beside' : 'alone']++;
+    nowMs += STEP_MS;
+    spare.last(step);
+  });
+  while (nowMs < 2 * SPAN_MS) {
+    const { atMs, job } = jobs.sort((a, b) => a.atMs - b.atMs).shift()!;
+    nowMs = Math.max(nowMs, atMs);
+    job();
+  }
+  assert.equal(Math.round(SPAN_MS / steps.beside / GIVE_WAY_MS), 1);
+  assert.ok(steps.alone * STEP_MS >= SPAN_MS - 2 * GIVE_WAY_MS, `${steps.alone}`);
 });

@@ -94,7 +94,7 @@ export class CacheFile implements RowCache {
 
   private async write(content: CacheContent): Promise<boolean> {
     const goesOn = async (): Promise<boolean> => {
-      await SPARE_TIME.turn();
+      await new Promise<void>((resolve) => SPARE_TIME.last(resolve));
       return !this.closed && content.isWanted();
     };
     const name = await this.name(content, goesOn);
