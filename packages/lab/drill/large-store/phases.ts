@@ -108,11 +108,15 @@ async function replace(cluster: Cluster, loaded: MemberProcess[], listens: Liste
   });
   loaded[loaded.indexOf(old)] = member;
   await Promise.all([start(member, listens), removeData(old.options.dataDir)]);
-  const metrics = await (await fetch(`${member.clientUrl}/metrics`)).text();
   assert.ok(
-    /^etcd_network_snapshot_receive_success\S* [1-9]/m.test(metrics),
+    await isAboveZero(member, 'etcd_network_snapshot_receive_success'),
     'the new member got no snapshot',
   );
+}
+
+async function isAboveZero(member: MemberProcess, metric: string): Promise<boolean> {
+  const metrics = await (await fetch(`${member.clientUrl}/metrics`)).text();
+  return new RegExp(`^${metric}\\S* [1-9]`, 'm').test(metrics);
 }
 
 /** Resolves at the member's first linearizable read. */
@@ -128,9 +132,13 @@ async function start(member: MemberProcess, listens: Listens): Promise<void> {
   await untilFirstRead(member, PATIENCE_MS);
 }
 
-/** Resolves when the leader has removed the rows. */
+/** Resolves when every member has removed the rows. A sweep that went on would count as time of the next phase. */
 async function compact(cluster: Cluster): Promise<void> {
   const leader = await cluster.leader();
   const { revision } = await statusOf(leader);
   await withClient(leader, (client) => client.call(RPC.compact, { revision, physical: true }));
+  for (const member of cluster.members) {
+    const hasSwept = (): Promise<boolean> => isAboveZero(member, 'etcd_debugging_mvcc_db_compaction_last');
+    await member.until('it has removed the rows', hasSwept, PATIENCE_MS);
+  }
 }
