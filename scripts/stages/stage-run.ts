@@ -33,7 +33,7 @@ export interface StageResult {
   readonly seconds: number;
 }
 
-export interface StageSurroundings {
+export interface StageParts {
   readonly logDirectory: string;
   /** Undefined: every step runs. */
   readonly passedSteps: PassedSteps | undefined;
@@ -48,7 +48,7 @@ const FAILURE_LINES_SHOWN = 100;
 const PROGRESS_LINE = /^ *\d+ s {2}\d+ of \d+ files: /;
 
 /** A failed step does not stop the others, since their results help to find the cause. A failed install stops its stage. */
-export async function runStages(stages: readonly Stage[], around: StageSurroundings): Promise<StageResult[]> {
+export async function runStages(stages: readonly Stage[], around: StageParts): Promise<StageResult[]> {
   const runs: Promise<StageResult>[] = [];
   const foreground = stages.filter(({ isBackground }) => !isBackground);
   let installing = install(foreground.shift(), around);
@@ -65,7 +65,7 @@ export async function runStages(stages: readonly Stage[], around: StageSurroundi
 }
 
 /** @returns the result of the install that failed, if any */
-async function install(stage: Stage | undefined, around: StageSurroundings): Promise<StepResult | undefined> {
+async function install(stage: Stage | undefined, around: StageParts): Promise<StepResult | undefined> {
   if (stage === undefined || stage.steps.every(({ command }) => around.passedSteps?.get(command))) return;
   for (const command of stage.installs ?? []) {
     const result = await runStep({ command }, { isLowPriority: true }, around);
@@ -74,7 +74,7 @@ async function install(stage: Stage | undefined, around: StageSurroundings): Pro
   return;
 }
 
-async function runSteps(stage: Stage, around: StageSurroundings): Promise<StepResult[]> {
+async function runSteps(stage: Stage, around: StageParts): Promise<StepResult[]> {
   const { passedSteps, interruption, say } = around;
   const results = stage.steps.flatMap(({ command }) => passedSteps?.get(command) ?? []);
   const waiting = stage.steps.filter(({ command }) => passedSteps?.get(command) === undefined);
@@ -100,7 +100,7 @@ export function clockTime(seconds: number): string {
 async function runStep(
   { command, isOffline }: Step,
   { isLowPriority }: { readonly isLowPriority: boolean },
-  { logDirectory, interruption, say }: StageSurroundings,
+  { logDirectory, interruption, say }: StageParts,
 ): Promise<StepResult> {
   const [program, ...words] = [
     ...(isOffline ? isolation() : []),

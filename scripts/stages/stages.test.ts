@@ -9,7 +9,7 @@ import { selectedFiles } from '../test-selection.ts';
 import { type FileKind, isLong, kindOf, ROOT, testFiles } from '../test-tiers.ts';
 import { PassedSteps, sourceIn } from './passed-steps.ts';
 import { STAGES } from './stage-list.ts';
-import { runStages, type Stage, type StageSurroundings } from './stage-run.ts';
+import { runStages, type Stage, type StageParts } from './stage-run.ts';
 
 const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 
@@ -74,7 +74,7 @@ function scratch(t: TestContext): string {
   return directory;
 }
 
-function surroundings(t: TestContext): StageSurroundings {
+function parts(t: TestContext): StageParts {
   return { logDirectory: scratch(t), passedSteps: undefined, interruption: t.signal, say() {} };
 }
 
@@ -82,8 +82,8 @@ function stageOf(commands: string[], more: Partial<Stage> = {}): Stage {
   return { name: 'stage', steps: commands.map((command) => ({ command })), ...more };
 }
 
-async function run(t: TestContext, commands: string[], more: Partial<StageSurroundings & Stage> = {}) {
-  const [result] = await runStages([stageOf(commands, more)], { ...surroundings(t), ...more });
+async function run(t: TestContext, commands: string[], more: Partial<StageParts & Stage> = {}) {
+  const [result] = await runStages([stageOf(commands, more)], { ...parts(t), ...more });
   return result!.steps;
 }
 
@@ -118,7 +118,7 @@ test('a background stage waits for the installs of the next stage, and runs alth
     stageOf([`ls ${made}`], { isBackground: true }),
     stageOf(['true'], { installs: ['sleep 0.1', `touch ${made}`, 'false'] }),
   ];
-  const results = await runStages(stages, surroundings(t));
+  const results = await runStages(stages, parts(t));
   assert.deepEqual(
     results.map(({ steps }) => steps.map(({ failed }) => failed)),
     [[0], [1]],
@@ -140,7 +140,7 @@ test('a background stage, the next stage and the installs of the stage after tha
     stageOf(['sh meet next']),
     stageOf(['ls next-ended install-ended'], { installs: ['sh meet install'] }),
   ];
-  const results = await runStages(stages, surroundings(t)).finally(() => process.chdir(former));
+  const results = await runStages(stages, parts(t)).finally(() => process.chdir(former));
   assert.deepEqual(
     results.map(({ steps }) => steps.map(({ passed }) => passed)),
     [[1], [1], [1]],
@@ -153,7 +153,7 @@ test('after an interruption, only the steps that passed on the same source are s
   const on = (source: string, acceptsOtherSources = false) => ({
     passedSteps: new PassedSteps({ file, source, acceptsOtherSources }),
   });
-  const ran = async (more: Partial<StageSurroundings>) =>
+  const ran = async (more: Partial<StageParts>) =>
     (await run(t, commands, more)).filter(({ source }) => source === undefined).map(({ command }) => command);
   const interrupter = new AbortController();
   const say = (text: string) => text.includes('interrupted') && interrupter.abort();

@@ -17,7 +17,7 @@ import type { AnyMachine } from './machine/application.ts';
 import { MachineMember, type MachineMemberParts } from './machine-member.ts';
 import type { ReplicationConfig } from './replication-options.ts';
 
-type Surroundings = Partial<Pick<MachineMemberParts, 'transport' | 'peers' | 'observe' | 'replicaOptions'>>;
+type OptionalParts = Partial<Pick<MachineMemberParts, 'transport' | 'peers' | 'observe' | 'replicaOptions'>>;
 
 export class MachineHome {
   readonly config: ReplicationConfig;
@@ -46,7 +46,7 @@ export class MachineHome {
   }
 
   /** It is not open yet. By default it reaches nobody. */
-  member(identity: MemberIdentity, surroundings: Surroundings = {}): MachineMember {
+  member(identity: MemberIdentity, parts: OptionalParts = {}): MachineMember {
     const { machine, config, disk } = this;
     const machineDirectory = this.pathOf('machine');
     makeDirectory(machineDirectory);
@@ -64,7 +64,7 @@ export class MachineHome {
       transport: { send: () => undefined, queuedBytes: () => 0 },
       peers: () => [],
       observe: () => undefined,
-      ...surroundings,
+      ...parts,
     });
   }
 

@@ -24,7 +24,7 @@ export interface OpenedModule {
   readonly state: AnyState;
 }
 
-export interface ModuleSurroundings {
+export interface ModuleParts {
   readonly backend: Backend;
   readonly changes: StateChanges;
   readonly founders: readonly MemberFacts[];
@@ -38,11 +38,11 @@ export class OpenedModules {
   /** True from `unload` until the next load is in force. */
   isUnloaded = false;
 
-  constructor(modules: StateModules, surroundings: ModuleSurroundings) {
+  constructor(modules: StateModules, parts: ModuleParts) {
     this.modules = modules;
-    this.backend = surroundings.backend;
+    this.backend = parts.backend;
     const host: StateHost = {
-      ...surroundings,
+      ...parts,
       state: (module) => {
         this.open(module as unknown as StateModule, host);
         return this.state(module);

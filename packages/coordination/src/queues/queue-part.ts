@@ -56,7 +56,7 @@ export interface StampTime {
 }
 
 /** What the parts of one group share. */
-export interface PartSurroundings {
+export interface GroupWideParts {
   readonly backend: Backend;
   readonly stories: Stories;
   readonly isRevised: () => boolean;
@@ -83,7 +83,7 @@ export class QueuePart {
   private readonly births = new SortedPairs();
 
   /** It has no messages before `load`. @param rows has the row of its gate */
-  constructor({ backend, stories, isRevised }: PartSurroundings, facts: PartFacts, rows: BackendReader) {
+  constructor({ backend, stories, isRevised }: GroupWideParts, facts: PartFacts, rows: BackendReader) {
     this.stories = stories;
     this.gate = new ReceiveGate(backend, facts.queue, rows);
     this.isRevised = isRevised;

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Missing, PodInputs } from './pod-inputs.ts';
 import type { Service } from './pod-network.ts';
 import type { Pod } from './pod-spec.ts';
-import { RunningPod, type Surroundings } from './running-pod.ts';
+import { type PodParts, RunningPod } from './running-pod.ts';
 
 const NODE_COUNT = 9;
 const ZONES = ['a', 'b', 'c'];
@@ -12,13 +12,13 @@ const POLL_MS = 300;
 export class Kubelet {
   /** By the pod's id. */
   readonly pods = new Map<string, RunningPod>();
-  private readonly around: Surroundings;
+  private readonly around: PodParts;
   /** By the pod's path. A pod returns to its node, as its volume would demand. */
   private readonly nodes = new Map<string, string>();
   /** The last status that was sent, by the pod's id. */
   private readonly reported = new Map<string, string>();
 
-  constructor(around: Surroundings) {
+  constructor(around: PodParts) {
     this.around = around;
   }
 

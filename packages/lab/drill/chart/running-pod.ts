@@ -12,7 +12,7 @@ import { expand, Missing, PodInputs } from './pod-inputs.ts';
 import type { PodNetwork } from './pod-network.ts';
 import { checkImplemented, type Pod, type Probe } from './pod-spec.ts';
 
-export interface Surroundings {
+export interface PodParts {
   readonly plane: ControlPlane;
   readonly network: PodNetwork;
   readonly image: Image;
@@ -35,7 +35,7 @@ export class RunningPod {
   readonly ended: Promise<void>;
   /** The last result of the readiness probe, also while the pod terminates. */
   isReady = false;
-  private readonly around: Surroundings;
+  private readonly around: PodParts;
   private readonly inputs: PodInputs;
   private readonly ending = new AbortController();
   private container: RunningContainer | undefined;
@@ -43,7 +43,7 @@ export class RunningPod {
   private restartCount = 0;
   private waitingReason = 'ContainerCreating';
 
-  constructor(pod: Pod, around: Surroundings) {
+  constructor(pod: Pod, around: PodParts) {
     this.pod = pod;
     this.around = around;
     this.inputs = new PodInputs(around.plane, pod, around.directory);

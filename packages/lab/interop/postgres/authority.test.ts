@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { connect } from 'node:tls';
-import { ARCHIVE_CALLS } from '../../../server/src/capabilities/postgres/backup/archive-desk.ts';
+import { ARCHIVE_CALLS } from '../../../server/src/capabilities/postgres/backup/archive-service.ts';
 import { installBundle } from '../../../server/src/capabilities/postgres/commands/install.ts';
 import {
   OPERATOR_PARAMETER,

@@ -12,8 +12,8 @@ export const MEMBER_BUGS: Readonly<Record<string, MemberBug>> = {
   'health-always-yes': {
     faults: 'destroy',
     async plant() {
-      const { HealthDesk } = await import('../../../server/src/services/health/health-desk.ts');
-      const prototype = HealthDesk.prototype as unknown as { judge(without: string[]): Promise<object> };
+      const { HealthService } = await import('../../../server/src/services/health/health-service.ts');
+      const prototype = HealthService.prototype as unknown as { judge(without: string[]): Promise<object> };
       const { judge } = prototype;
       prototype.judge = async function (without) {
         if (without.length === 0) return judge.call(this, without);

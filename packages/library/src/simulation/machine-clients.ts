@@ -7,7 +7,7 @@ import type { MachineMember } from '../machine-member.ts';
 import type { NumberedCommand } from './command-ledger.ts';
 import { differenceBetween, type KeptValue, keep, keepError, messageOf } from './kept-values.ts';
 import { CAUSES } from './likely-causes.ts';
-import { type HostSurroundings, type MachineHost, MEMBER_ENDED } from './machine-host.ts';
+import { type HostParts, type MachineHost, MEMBER_ENDED } from './machine-host.ts';
 import { LIBRARY_FAULT } from './machine-world.ts';
 import { withGlobals } from './own-globals.ts';
 import { COMMAND_FAILED } from './watched-machine.ts';
@@ -24,13 +24,13 @@ export class MachineClients {
   lastObstacle = 'none';
   /** The highest position that any client has been told of. Monotonic. */
   private acknowledged = 0;
-  private readonly around: HostSurroundings;
+  private readonly around: HostParts;
   private readonly newest: AnyMachine;
   private readonly random: SeededRandom;
   private readonly commandRandom: SeededRandom;
 
   /** @param newest a machine of the last release, which knows the version that each command needs */
-  constructor(around: HostSurroundings, newest: AnyMachine) {
+  constructor(around: HostParts, newest: AnyMachine) {
     this.around = around;
     this.newest = newest;
     this.random = around.world.randomFor('clients');

@@ -14,7 +14,7 @@ import { type StoreRecord, WatchedDiskMachine } from './watched-disk-machine.ts'
 import { WatchedFunctions } from './watched-functions.ts';
 import { MemberGlobals } from './watched-machine.ts';
 
-export interface HostSurroundings {
+export interface HostParts {
   readonly world: MachineWorld;
   readonly ledger: CommandLedger;
   /** The present members. */
@@ -55,14 +55,14 @@ export class MachineHost {
   crashesAfter: string | undefined;
   /** Undefined while it is down. */
   life: Life | undefined;
-  private readonly around: HostSurroundings;
+  private readonly around: HostParts;
   private readonly random: SeededRandom;
   private readonly disk: SimulatedDisk;
   private readonly store: StoreRecord = { committedIndex: 0, highestIndex: 0, isRestoring: false };
   /** Rises with each end. Jobs planned under another number do nothing. */
   private lifeNumber = 0;
 
-  constructor(around: HostSurroundings, place: number, id = factsAt(place).id) {
+  constructor(around: HostParts, place: number, id = factsAt(place).id) {
     const { world } = around;
     this.around = around;
     this.place = place;

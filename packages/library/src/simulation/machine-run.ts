@@ -11,7 +11,7 @@ import { CommandLedger } from './command-ledger.ts';
 import { messageOf } from './kept-values.ts';
 import { CAUSES } from './likely-causes.ts';
 import { MachineClients } from './machine-clients.ts';
-import { ELECTION_MS, factsAt, type HostSurroundings, MachineHost } from './machine-host.ts';
+import { ELECTION_MS, factsAt, type HostParts, MachineHost } from './machine-host.ts';
 import type { MachineSimulationReport } from './machine-simulation.ts';
 import { LIBRARY_FAULT, type MachinePlan, MachineWorld } from './machine-world.ts';
 import { divertGlobals } from './own-globals.ts';
@@ -31,7 +31,7 @@ const BAD_NETWORK: NetworkConditions = {
   reorderProbability: 0.3,
 };
 
-export class MachineRun implements HostSurroundings {
+export class MachineRun implements HostParts {
   readonly world: MachineWorld;
   readonly ledger: CommandLedger;
   readonly hosts: MachineHost[] = [];

@@ -31,7 +31,7 @@ export interface StoreRecord {
   isRestoring: boolean;
 }
 
-export interface DiskSurroundings {
+export interface DiskParts {
   readonly store: StoreRecord;
   readonly random: SeededRandom;
   /** Never resolves once the member has crashed. */
@@ -53,14 +53,14 @@ export class WatchedDiskMachine
   extends WatchedMachine<OnDisk>
   implements DiskMachine<NumberedCommand, unknown, undefined, number>
 {
-  private readonly around: DiskSurroundings;
+  private readonly around: DiskParts;
   /** The machine's open snapshots, and what has been read of each. */
   private readonly streams = new Map<AsyncGenerator<Uint8Array>, Uint8Array[]>();
   /** The library's calls that have not returned. */
   private readonly pending: string[] = [];
   private isOpen = false;
 
-  constructor(machine: OnDisk, parts: WatchedMachineParts, around: DiskSurroundings) {
+  constructor(machine: OnDisk, parts: WatchedMachineParts, around: DiskParts) {
     super(machine, parts);
     this.around = around;
   }

@@ -22,13 +22,13 @@ import { CertificateFolder, type Issued, TestAuthority } from './test-authority.
 
 const LIMIT = { timeout: 300_000 };
 
-interface Surroundings {
+interface ServerParts {
   /** Accepted connections stay open instead of being closed after a greeting. */
   readonly keeps?: boolean;
   readonly dns?: Dns;
 }
 
-async function world(t: TestContext, rules: Partial<TlsConfig> = {}, { keeps, dns }: Surroundings = {}) {
+async function world(t: TestContext, rules: Partial<TlsConfig> = {}, { keeps, dns }: ServerParts = {}) {
   const authority = new TestAuthority();
   const folder = new CertificateFolder(t);
   const refused = new RecordedEvents<string>();

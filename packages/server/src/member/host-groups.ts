@@ -12,7 +12,7 @@ import type { PeerBook } from '@synod/runtime/start/peer-book.ts';
 import type { PeerTransport } from '@synod/runtime/transport/peer-transport.ts';
 import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import type { MemberMetrics } from '../base/metrics/member-metrics.ts';
-import type { GroupSurroundings } from '../engine/groups/group-surroundings.ts';
+import type { GroupParts } from '../engine/groups/group-parts.ts';
 import type { MemberGroups } from '../engine/groups/member-groups.ts';
 import { STATE_FILE } from '../engine/storage/lmdb-backend.ts';
 import { memberObserver } from './events.ts';
@@ -28,7 +28,7 @@ const HASH_OF_GROUP = question<{ readonly group: string; readonly index: number 
 
 export interface GroupHostParts
   extends ReplicaOwner,
-    Pick<GroupSurroundings, 'cluster' | 'settings' | 'log' | 'disk'> {
+    Pick<GroupParts, 'cluster' | 'settings' | 'log' | 'disk'> {
   readonly peers: PeerBook;
   readonly transport: Transport & Pick<PeerTransport, 'reaches'>;
   readonly members: MemberQuestions;
@@ -36,7 +36,7 @@ export interface GroupHostParts
   readonly damaged: (damage: Damage) => void;
 }
 
-export function groupSurroundings(parts: GroupHostParts): GroupSurroundings {
+export function groupParts(parts: GroupHostParts): GroupParts {
   const { config, log, cluster, settings, transport } = parts;
   const react = { onMalformed: parts.onMalformed };
   const isLinked = (member: string): boolean => transport.reaches(memberId(member));

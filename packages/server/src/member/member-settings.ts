@@ -11,7 +11,7 @@ import { COMMIT_BYTES } from '@synod/coordination/limits.ts';
 import { CLOCK } from '@synod/runtime/time/runtime.ts';
 import type { DiskFloor } from '../base/disk/disk-floor.ts';
 import { PasswordHasher } from '../base/passwords/password-hasher.ts';
-import type { SharedSettings } from '../engine/groups/group-surroundings.ts';
+import type { SharedSettings } from '../engine/groups/group-parts.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import { eventBytesOf, memoryLimitOf, UNWRITTEN_MEMORY_SHARE } from '../host/memory-limit.ts';
 import { isLoginSecret } from '../services/access-keys/secret-seal.ts';

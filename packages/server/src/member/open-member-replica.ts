@@ -33,7 +33,7 @@ import { findLostEnd } from '@synod/runtime/storage/journal-end.ts';
 import { CLOCK } from '@synod/runtime/time/runtime.ts';
 import { fitsSnapshot, floorIn, logBytesMaxIn, segmentBytesIn } from '@synod/runtime/volume/log-sizes.ts';
 import { memoryShare } from '../base/runtime/memory-use.ts';
-import type { GroupReplicaRequest } from '../engine/groups/group-surroundings.ts';
+import type { GroupReplicaRequest } from '../engine/groups/group-parts.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import {
   LAGGARD_MEMORY_SHARE,

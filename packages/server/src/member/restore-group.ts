@@ -6,7 +6,7 @@ import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
 import { EndRecordingDisk } from '@synod/runtime/storage/journal-end.ts';
 import type { MemberConfig } from '../host/member-config.ts';
-import type { GroupPlanting } from '../services/namespaces/namespace-surroundings.ts';
+import type { GroupPlanting } from '../services/namespaces/namespace-parts.ts';
 import { beginJournal, fillStore, type JournalOwner } from './restore-backup.ts';
 import { openBackend } from './storage.ts';
 

@@ -35,7 +35,7 @@ import type { RecentLog } from '../base/log/recent-log.ts';
 import { addObserverMetrics, type MemberMetrics } from '../base/metrics/member-metrics.ts';
 import type { PasswordHasher } from '../base/passwords/password-hasher.ts';
 import { collectGarbage, memoryUse } from '../base/runtime/memory-use.ts';
-import type { GroupSurroundings, SharedSettings } from '../engine/groups/group-surroundings.ts';
+import type { GroupParts, SharedSettings } from '../engine/groups/group-parts.ts';
 import { HostedGroups } from '../engine/groups/hosted-groups.ts';
 import { MemberGroups } from '../engine/groups/member-groups.ts';
 import type { RunningCapability } from '../host/contract/capability.ts';
@@ -59,18 +59,18 @@ import { GROUP_CALLS, RECOVER_CALLS, recoverActions } from '../services/control/
 import { serveUpgrade, UPGRADE_CALLS } from '../services/control/upgrade-calls.ts';
 import { serveDiagnostics } from '../services/diagnostics/diagnostics.ts';
 import { OBSERVER_CALLS } from '../services/health/declared-calls.ts';
-import { HealthDesk } from '../services/health/health-desk.ts';
+import { HealthService } from '../services/health/health-service.ts';
 import { serveImports } from '../services/imports/serve-imports.ts';
 import { NAMESPACES } from '../services/namespaces/namespace-backup.ts';
-import { NamespaceDesk } from '../services/namespaces/namespace-desk.ts';
-import type { ManagingSurroundings } from '../services/namespaces/namespace-surroundings.ts';
+import type { ManagingParts } from '../services/namespaces/namespace-parts.ts';
+import { NamespaceService } from '../services/namespaces/namespace-service.ts';
 import { Namespaces } from '../services/namespaces/namespaces.ts';
 import { serveUndo } from '../services/undo/serve-undo.ts';
 import { watchAssertions } from './assertion-watch.ts';
 import { connectMetrics } from './connect-metrics.ts';
 import { memberObserver } from './events.ts';
 import { handOver, within } from './hand-over.ts';
-import { groupSurroundings, showGroups } from './host-groups.ts';
+import { groupParts, showGroups } from './host-groups.ts';
 import { DRAIN_TIMEOUT_MS, HANDOVER_TIMEOUT_MS, SHUTDOWN_TIMEOUT_MS } from './limits.ts';
 import type { LoadedProtocols } from './load-protocols.ts';
 import { MemberClock } from './member-clock.ts';
@@ -128,7 +128,7 @@ export class ServingMember {
   private readonly host: Host;
   private isServing = false;
   private readonly passwords: PasswordHasher;
-  private readonly health: HealthDesk;
+  private readonly health: HealthService;
   private readonly protocols: readonly Protocol[];
   private readonly serving = Promise.withResolvers<void>();
   private readonly stopped = new AbortController();
@@ -167,7 +167,7 @@ export class ServingMember {
         objectToRemoval: (id, done) => this.control.departures.objectToRemoval(id, done),
       },
     });
-    const around = this.surroundings(settings);
+    const around = this.groupParts(settings);
     this.ownGroups = new HostedGroups(around);
     this.groups = new MemberGroups(around, () => [this.ownGroups, ...(this.workers?.workers ?? [])]);
     showGroups(this.groups, parts.members, parts.metrics);
@@ -179,11 +179,14 @@ export class ServingMember {
       explain: (urls, error) => cannotListen('clients', urls, error),
     });
     const calls = new OwnCalls(() => this.member.service);
-    this.health = new HealthDesk({ calls, members: parts.members, metrics: parts.metrics.families }, () => ({
-      host,
-      ports: this.control.ports,
-      capabilities: this.capabilities,
-    }));
+    this.health = new HealthService(
+      { calls, members: parts.members, metrics: parts.metrics.families },
+      () => ({
+        host,
+        ports: this.control.ports,
+        capabilities: this.capabilities,
+      }),
+    );
     const host: Host = this.makeHost(calls);
     this.host = host;
     this.control = this.makeControl(host);
@@ -230,7 +233,7 @@ export class ServingMember {
     host.calls.serve(OBSERVER_CALLS, async () =>
       (await import('../services/health/observer-list.ts')).observerActions(host),
     );
-    const around: ManagingSurroundings = {
+    const around: ManagingParts = {
       host,
       protocols: this.parts.protocols.ofNamespaces,
       cluster: this.parts.machine,
@@ -238,11 +241,11 @@ export class ServingMember {
       keeps: () => this.workers === undefined,
       plantGroup: async (planting) => (await import('./restore-group.ts')).plantGroup(this.parts, planting),
     };
-    const desk = new NamespaceDesk(around);
+    const service = new NamespaceService(around);
     return [
-      desk,
+      service,
       new Namespaces(around),
-      new MemberBackups(host, new Map(this.capabilities).set(NAMESPACES, desk)),
+      new MemberBackups(host, new Map(this.capabilities).set(NAMESPACES, service)),
     ];
   }
 
@@ -309,10 +312,10 @@ export class ServingMember {
     );
   }
 
-  private surroundings(settings: SharedSettings): GroupSurroundings {
+  private groupParts(settings: SharedSettings): GroupParts {
     const { parts, member: cluster, disk } = this;
     const onMalformed = (from: string): void => parts.metrics.peers.receiveFailed(from);
-    return groupSurroundings({
+    return groupParts({
       ...parts,
       cluster,
       settings,

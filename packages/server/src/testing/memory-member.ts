@@ -38,7 +38,7 @@ import type { SimulatedTime } from './simulated-time.ts';
 export type SimulatedProtocol = 'raft' | 'paxos';
 
 /** What the members of a cluster share. */
-export interface MemberSurroundings {
+export interface MemoryMemberParts {
   readonly seed: number;
   readonly protocol: SimulatedProtocol;
   readonly time: SimulatedTime;
@@ -78,7 +78,7 @@ export class MemoryMember {
   readonly name: string;
   readonly place: number;
   readonly id: MemberId;
-  private readonly around: MemberSurroundings;
+  private readonly around: MemoryMemberParts;
   private readonly random: SeededRandom;
   private readonly disk: SimulatedDisk;
   private readonly backend: MemoryBackend;
@@ -95,7 +95,7 @@ export class MemoryMember {
   readonly serving: Promise<void>;
   private tellServing!: () => void;
 
-  constructor(name: string, place: number, around: MemberSurroundings) {
+  constructor(name: string, place: number, around: MemoryMemberParts) {
     this.name = name;
     this.place = place;
     this.id = idOf(place);
@@ -315,6 +315,6 @@ function factsOf({ id, name }: MemoryMember) {
   };
 }
 
-function founders({ members }: MemberSurroundings) {
+function founders({ members }: MemoryMemberParts) {
   return members.map(factsOf);
 }

@@ -5,7 +5,7 @@ import { type OwnCall, OwnCalls } from '../host/own-calls.ts';
 import { follower } from '../host/service-calls.ts';
 import type { SimulatedTime } from './simulated-time.ts';
 
-interface Surroundings {
+interface CapabilityParts {
   readonly time: SimulatedTime;
   readonly capabilities: readonly StartSimulated[];
   /** Adds a line to the history. */
@@ -20,7 +20,7 @@ export class SimulatedCapabilities extends OwnCalls {
   private readonly ending = new AbortController();
   private readonly serving = Promise.withResolvers<void>();
 
-  constructor({ service, machine }: CoordinationMember, { time, capabilities, note }: Surroundings) {
+  constructor({ service, machine }: CoordinationMember, { time, capabilities, note }: CapabilityParts) {
     super(() => service);
     this.time = time;
     const ignore = (): void => {};

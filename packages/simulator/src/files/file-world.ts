@@ -21,7 +21,7 @@ import type { FileMutant } from './file-mutants.ts';
 import { auditRows } from './row-audit.ts';
 import { SimulatedBackups } from './simulated-backups.ts';
 import { SimulatedBlobDisk } from './simulated-blob-disk.ts';
-import { type KeeperSurroundings, SimulatedKeeper } from './simulated-keeper.ts';
+import { type KeeperParts, SimulatedKeeper } from './simulated-keeper.ts';
 
 const FAULTS_MS = 15_000;
 /** Until then clients end what they have begun. */
@@ -29,7 +29,7 @@ const WINDING_DOWN_MS = 3_000;
 const CALM_MS = 25_000;
 const STEP_MS = 500;
 
-export class FileWorld implements KeeperSurroundings {
+export class FileWorld implements KeeperParts {
   readonly world: World;
   readonly checker = new FileChecker();
   readonly random: SeededRandom;

@@ -3,13 +3,13 @@ import { blobPath } from '@synod/coordination/files/blobs/blob-shelf.ts';
 import { require } from '../model/rule-broken.ts';
 import type { SeededRandom } from '../random/seeded-random.ts';
 import type { SimulatedBlobDisk } from './simulated-blob-disk.ts';
-import type { KeeperSurroundings, SimulatedKeeper } from './simulated-keeper.ts';
+import type { KeeperParts, SimulatedKeeper } from './simulated-keeper.ts';
 
 const READING_MS_MAX = 5_000;
 
 export class SimulatedBackups {
   count = 0;
-  private readonly around: KeeperSurroundings;
+  private readonly around: KeeperParts;
   private readonly random: SeededRandom;
   /** What the running backup may read. A member that got no hold, or has restarted since, promises nothing. */
   private captured: {
@@ -18,7 +18,7 @@ export class SimulatedBackups {
     readonly paths: Set<string>;
   }[] = [];
 
-  constructor(around: KeeperSurroundings, random: SeededRandom) {
+  constructor(around: KeeperParts, random: SeededRandom) {
     this.around = around;
     this.random = random;
   }

@@ -38,7 +38,7 @@ const DAY_SPEED = 500;
 const HOLD_SPEED = 10;
 const CALL_TIMEOUT_MS = 2000;
 
-export interface KeeperSurroundings {
+export interface KeeperParts {
   readonly world: World;
   readonly checker: FileChecker;
   readonly random: SeededRandom;
@@ -61,11 +61,11 @@ export class SimulatedKeeper {
   /** Of the running life. */
   holds: BackupHolds | undefined;
   private questions: SimulatedQuestions | undefined;
-  private readonly around: KeeperSurroundings;
+  private readonly around: KeeperParts;
   private life: CoordinationMember | undefined;
   private opened: BlobKeeper | undefined;
 
-  constructor(member: SimulatedMember, around: KeeperSurroundings) {
+  constructor(member: SimulatedMember, around: KeeperParts) {
     this.member = member;
     this.around = around;
   }

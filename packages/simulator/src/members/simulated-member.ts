@@ -49,7 +49,7 @@ import { handleMemberEvent } from './member-events.ts';
 import type { Mutant } from './mutant.ts';
 
 /** Everything that the members of a world share. */
-export interface Surroundings {
+export interface WorldParts {
   readonly shape: WorldShape;
   readonly queue: EventQueue;
   readonly trace: Trace;
@@ -123,7 +123,7 @@ export class SimulatedMember {
   /** False while a forced new cluster has not forgotten its observers. */
   mayFeed = true;
   /** A forced new cluster has other checkers. */
-  around: Surroundings;
+  around: WorldParts;
   protected readonly seed: number;
   protected backend: MemoryBackend;
   /** Rises with each start and each end. Jobs planned under another number do nothing. */
@@ -131,7 +131,7 @@ export class SimulatedMember {
   private backlog: (() => void)[] = [];
   private tickOwed = false;
 
-  constructor(place: number, id: MemberId, seed: number, around: Surroundings) {
+  constructor(place: number, id: MemberId, seed: number, around: WorldParts) {
     this.place = place;
     this.id = id;
     this.seed = seed;

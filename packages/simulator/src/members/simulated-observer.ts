@@ -11,12 +11,12 @@ import { NO_WATCHER, type SimulatedCoreOptions } from '../checkers/protocol-unde
 import { WatchedCore } from '../checkers/watched-core.ts';
 import { require } from '../model/rule-broken.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
-import { SimulatedMember, type Surroundings } from './simulated-member.ts';
+import { SimulatedMember, type WorldParts } from './simulated-member.ts';
 
 export interface ObservedCluster {
   readonly members: readonly SimulatedMember[];
   /** A forced new cluster replaces them. */
-  readonly surroundings: Surroundings;
+  readonly parts: WorldParts;
 }
 
 export class SimulatedObserver extends SimulatedMember {
@@ -30,7 +30,7 @@ export class SimulatedObserver extends SimulatedMember {
   private parentId: MemberId | undefined;
 
   constructor(place: number, seed: number, cluster: ObservedCluster) {
-    super(place, idOf(place, 0), seed, cluster.surroundings);
+    super(place, idOf(place, 0), seed, cluster.parts);
     this.cluster = cluster;
   }
 
@@ -44,7 +44,7 @@ export class SimulatedObserver extends SimulatedMember {
   override start(): void {
     if (this.state === 'broken') {
       this.empty();
-      this.around = this.cluster.surroundings;
+      this.around = this.cluster.parts;
       this.id = idOf(this.place, ++this.tally.newIds);
       this.around.network.join(this, this.place);
     }
@@ -91,7 +91,7 @@ export class SimulatedObserver extends SimulatedMember {
 
   protected override watched(core: ConsensusCore): ConsensusCore {
     return new WatchedCore(core, NO_WATCHER, (entries) => {
-      const rule = this.around === this.cluster.surroundings ? 'O1' : 'O6';
+      const rule = this.around === this.cluster.parts ? 'O1' : 'O6';
       for (const entry of entries)
         require(this.around.commandLog.has(entry), rule, () =>
           `m${this.place} applies an entry at ${entry.index} that its cluster has not chosen there`);
@@ -127,7 +127,7 @@ export class SimulatedObserver extends SimulatedMember {
       this.life?.roleChanged();
     } else if (event.kind === 'outdated') {
       // The network may replay the refusal that its former id got.
-      require(this.around !== this.cluster.surroundings || this.tally.outdated > 0, 'O6', () =>
+      require(this.around !== this.cluster.parts || this.tally.outdated > 0, 'O6', () =>
         `m${this.place} is outdated without a forced new cluster`);
       this.tally.outdated++;
       this.later(0, () => this.wipe());

@@ -15,7 +15,7 @@ const FORCED = { raft: forcedRaftMembership, paxos: forcedPaxosMembership };
 /** The other members must be a quorum without the survivor. The world's clients must have stopped. */
 export function forceNewCluster(trials: TreeTrials, survivor: SimulatedMember): void {
   const { world } = trials;
-  const { queue, surroundings: old } = world;
+  const { queue, parts: old } = world;
   const commandLog = new CommandLog(() => {});
   for (let index = 1; index <= survivor.life!.machine.appliedIndex; index++)
     commandLog.applies(survivor.place, [old.commandLog.at(index)!]);
@@ -27,8 +27,8 @@ export function forceNewCluster(trials: TreeTrials, survivor: SimulatedMember): 
   const generation = old.generation + 1;
   const stateHashes = new StateHashCheck();
   const checker = { beginLife: () => NO_WATCHER, unrest: () => undefined, elections: 0 };
-  world.surroundings = { ...old, generation, commandLog, stateHashes, checker };
-  survivor.around = world.surroundings;
+  world.parts = { ...old, generation, commandLog, stateHashes, checker };
+  survivor.around = world.parts;
   survivor.mayFeed = false;
   const clock = { nowMs: () => queue.nowMs, defer: (job: () => void) => queue.after(0, job) };
   forceAlone({ ...survivor.journalOptions, clock }, FORCED[old.protocol.name], () => survivor.start());

@@ -86,15 +86,15 @@ export class OperatedCluster implements ManagedWorld {
       createMember: (...parts) => this.equip(new ManagedMachine(() => this, ...parts)),
     });
     this.time = new AsyncRun(this.world, settle);
-    const { modules, listedFounders: founders } = this.world.surroundings;
+    const { modules, listedFounders: founders } = this.world.parts;
     this.lineage = this.newLineage('group 0', { modules, founders });
     this.surround(0);
-    for (const machine of this.hosts) machine.around = this.world.surroundings;
+    for (const machine of this.hosts) machine.around = this.world.parts;
     this.writers.push(new GroupWriter(this, undefined, new SeededRandom(this.seed, 'writer')));
   }
 
   get mutant(): OperationMutant | undefined {
-    return this.world.surroundings.mutant;
+    return this.world.parts.mutant;
   }
 
   get nowMs(): number {
@@ -254,7 +254,7 @@ export class OperatedCluster implements ManagedWorld {
     if (this.world.observers.length === 0) return;
     // An observer that starts anew gets the generation of the cluster as it is then.
     const { generation } = this.lineage.machine.state(observersModule);
-    if (generation !== this.world.surroundings.generation) this.surround(generation);
+    if (generation !== this.world.parts.generation) this.surround(generation);
   }
 
   private get mayGoWrong(): boolean {
@@ -263,7 +263,7 @@ export class OperatedCluster implements ManagedWorld {
 
   private surround(generation: number): void {
     const commandLog = { has: (entry) => this.lineage.hasEverHad(entry) } as CommandLog;
-    this.world.surroundings = { ...this.world.surroundings, generation, commandLog, stateHashes: UNCOMPARED };
+    this.world.parts = { ...this.world.parts, generation, commandLog, stateHashes: UNCOMPARED };
   }
 
   private equip(machine: ManagedMachine): ManagedMachine {

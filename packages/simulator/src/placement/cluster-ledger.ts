@@ -30,7 +30,7 @@ export class ClusterLedger {
   private readonly awaited = new Map<string, readonly string[]>();
 
   constructor(world: World) {
-    const { listedFounders, modules, mutant } = world.surroundings;
+    const { listedFounders, modules, mutant } = world.parts;
     this.world = world;
     this.ownMachine = createMachine({
       backend: new MemoryBackend(),
@@ -69,7 +69,7 @@ export class ClusterLedger {
       if (group?.isDropped === false) tally.dropped++;
       if (group !== undefined) group.isDropped = true;
     } else if (group === undefined) {
-      const checker = this.world.surroundings.protocol.createChecker(this.world.shape);
+      const checker = this.world.parts.protocol.createChecker(this.world.shape);
       const directory = () => this.machine.directory;
       this.groups.set(name, new GroupLedger({ record, placement, checker, directory }));
       tally[placement === undefined ? 'unplaced' : 'founded']++;

@@ -24,7 +24,7 @@ import { CLOCK_DRIFT_MAX, drawFaults, withFaultsOfObservers } from '../faults/sw
 import { checkHistory } from '../linearizability/checker.ts';
 import type { HistoryOperation } from '../linearizability/history.ts';
 import type { Mutant } from '../members/mutant.ts';
-import { type MemberOnlooker, SimulatedMember, type Surroundings } from '../members/simulated-member.ts';
+import { type MemberOnlooker, SimulatedMember, type WorldParts } from '../members/simulated-member.ts';
 import { SimulatedObserver } from '../members/simulated-observer.ts';
 import { CommandLog } from '../model/command-log.ts';
 import { ReferenceMachine } from '../model/reference-machine.ts';
@@ -130,7 +130,7 @@ export class World {
   private readonly options: WorldOptions;
   private readonly random: SeededRandom;
   /** A forced new cluster replaces them. */
-  surroundings: Surroundings;
+  parts: WorldParts;
 
   constructor(options: WorldOptions) {
     const { seed, protocol, modules = [], keep } = options;
@@ -163,7 +163,7 @@ export class World {
     this.commandLog = new CommandLog((entry) => this.reference.apply(entry));
     this.operations = new ClientOperations(this.commandLog, this.reference);
     this.checker = protocol.createChecker(this.shape);
-    this.surroundings = this.makeSurroundings(listedFounders, stateModules);
+    this.parts = this.makeParts(listedFounders, stateModules);
     for (let place = 0; place < this.shape.members; place++) this.addMember();
     this.addObservers(options.membersMax ?? (drawn.length > 0 ? MEMBERS_MAX : this.shape.members));
     this.administrator = this.makeAdministrator(listedFounders.length > 0);
@@ -265,7 +265,7 @@ export class World {
     }));
   }
 
-  private makeSurroundings(listedFounders: readonly MemberFacts[], modules: StateModules): Surroundings {
+  private makeParts(listedFounders: readonly MemberFacts[], modules: StateModules): WorldParts {
     const { shape, queue, trace, network, checker, commandLog, options } = this;
     return {
       shape,
@@ -318,7 +318,7 @@ export class World {
   addMember(id = idOf(this.members.length)): SimulatedMember {
     const place = this.members.length;
     const { seed, createMember = (...parts) => new SimulatedMember(...parts) } = this.options;
-    const member = createMember(place, id, seed, this.surroundings);
+    const member = createMember(place, id, seed, this.parts);
     this.members.push(member);
     this.addServer(member, place % MEMBER_ZONES);
     return member;
@@ -450,7 +450,7 @@ export class World {
     const last = this.commandLog.last;
     for (const { place, life } of this.servers) {
       if (life === undefined || life.machine.appliedIndex !== last) continue;
-      this.surroundings.stateHashes.compare(place, life.machine);
+      this.parts.stateHashes.compare(place, life.machine);
       this.operations.read(EVERYTHING, life.machine.range(EVERYTHING), last, undefined);
     }
   }

@@ -65,7 +65,7 @@ async function found(cluster: OperatedCluster, operator: Operator): Promise<void
   await operator.command({ module: 'setup', kind: 'replaceSetup', setup: firstSetup(settings) });
   if (world.observers.length > 0)
     await operator.command({ module: 'observers', kind: 'begin', generation: 1 });
-  for (const observer of world.observers) Object.assign(observer, { around: world.surroundings }).start();
+  for (const observer of world.observers) Object.assign(observer, { around: world.parts }).start();
   for (let left = spares; left > 0; left--) await operator.grow();
   for (let left = random.whole(1, 3); left > 0; left--) cluster.addGroup();
   cluster.healedMs = Number.POSITIVE_INFINITY;

@@ -15,7 +15,7 @@ import { degraded, failure, type HealthFinding, membersOf } from '../../host/hea
 import type { BasicHost } from '../../host/host.ts';
 import { secretsQuestion } from '../../host/old-secrets.ts';
 import { ArchiveBackup, REPLAYS_DIRECTORY } from './backup/archive-backup.ts';
-import { ArchiveDesk } from './backup/archive-desk.ts';
+import { ArchiveService } from './backup/archive-service.ts';
 import { WalHold } from './backup/wal-hold.ts';
 import type { WalArchive } from './log/archive.ts';
 import { openArchive, openArchiveGroup } from './log/archive-group.ts';
@@ -25,7 +25,7 @@ import { addPostgresMetrics } from './postgres-metrics.ts';
 import { SqlPorts } from './proxy/client-ports.ts';
 import { ProxiedSession } from './proxy/client-session.ts';
 import { loginPace } from './proxy/login-pace.ts';
-import { OperatorDesk } from './proxy/operator.ts';
+import { OperatorService } from './proxy/operator.ts';
 import { OPERATOR_PARAMETER, type PostgresStatus } from './proxy/operator-requests.ts';
 import { PasswordRotation } from './proxy/password-rotation.ts';
 import { hangUp, PrimaryRouter } from './proxy/router.ts';
@@ -50,7 +50,7 @@ export class Postgres implements RunningCapability {
   private readonly peers: PostgresPeers;
   private readonly passwords: PasswordRotation;
   private readonly hold: WalHold;
-  private readonly archiveDesk: ArchiveDesk;
+  private readonly archiveService: ArchiveService;
   private readonly changes = new Changes();
   private readonly logListeners = new Set<() => void>();
   private readonly stopping = new AbortController();
@@ -59,7 +59,7 @@ export class Postgres implements RunningCapability {
   private setups: SetupState | undefined;
   /** While the group is open. */
   private running:
-    | { readonly group: GroupLog; readonly router: PrimaryRouter; readonly desk: OperatorDesk }
+    | { readonly group: GroupLog; readonly router: PrimaryRouter; readonly operator: OperatorService }
     | undefined;
   /** Of the last time that the group was open. */
   private ended: Promise<void> | undefined;
@@ -73,7 +73,7 @@ export class Postgres implements RunningCapability {
     this.peers = new PostgresPeers(host.streams);
     this.passwords = new PasswordRotation(host);
     this.hold = new WalHold(host);
-    this.archiveDesk = new ArchiveDesk(host, () => this.running?.router.supervisor.parts);
+    this.archiveService = new ArchiveService(host, () => this.running?.router.supervisor.parts);
     const portsFor = (urls: readonly string[], isForReads: boolean): SqlPorts =>
       new SqlPorts({
         host,
@@ -131,7 +131,7 @@ export class Postgres implements RunningCapability {
     if (this.running === undefined) return [];
     const off = (await membersOf(this.host.service)).filter(({ id }) => without.includes(id));
     return databaseFindings(
-      await this.running.desk.status(),
+      await this.running.operator.status(),
       off.map(({ name }) => name),
     );
   }
@@ -149,7 +149,7 @@ export class Postgres implements RunningCapability {
     const parts = {
       groups: this.host.groups,
       hold: this.hold,
-      desk: this.archiveDesk,
+      archives: this.archiveService,
       running: () => this.running?.router.supervisor.parts,
       readArchive: () => this.openArchive(),
     };
@@ -267,7 +267,7 @@ export class Postgres implements RunningCapability {
       changes,
     });
     const router = new PrimaryRouter(supervisor);
-    this.running = { group, router, desk: new OperatorDesk(router, host.service, host.audit) };
+    this.running = { group, router, operator: new OperatorService(router, host.service, host.audit) };
     this.ended = this.afterClose(group, supervisor);
     changes.notify();
     await this.ended;
@@ -313,7 +313,7 @@ export class Postgres implements RunningCapability {
       throw new Error(`the database is down at this member. Connect to another one. The cause: ${fault()}`);
     if (this.running === undefined)
       throw new Error('the database is not available: this member has not reached a quorum yet');
-    const { router, desk } = this.running;
+    const { router, operator } = this.running;
     if (opening.readUInt32BE() === OPENING.cancel) {
       const key = opening.toString('hex', 4);
       await Promise.allSettled([
@@ -328,7 +328,7 @@ export class Postgres implements RunningCapability {
       client: host === undefined ? undefined : { host, port },
     };
     const pace = loginPace(this.host.passwords.pace, stream, startup);
-    if (OPERATOR_PARAMETER in startup.parameters) return desk.serve(client, startup, pace);
+    if (OPERATOR_PARAMETER in startup.parameters) return operator.serve(client, startup, pace);
     if (isForReads)
       startup = { ...startup, parameters: { ...startup.parameters, default_transaction_read_only: 'on' } };
     const upstream = await (isForReads

@@ -26,7 +26,7 @@ import type { CoordinationService, ServiceFailure } from '@synod/coordination/se
 import { type Log, withFacts } from '@synod/runtime/log/log.ts';
 import { fitsSnapshot } from '@synod/runtime/volume/log-sizes.ts';
 import { GroupDisk } from './group-disk.ts';
-import type { GroupSurroundings } from './group-surroundings.ts';
+import type { GroupParts } from './group-parts.ts';
 import type { GroupLogOptions, GroupStateOptions, StoredState } from './groups-api.ts';
 import { guardedMachine } from './guarded-machine.ts';
 import type { StateCheck } from './state-check.ts';
@@ -71,14 +71,14 @@ export class HostedGroup {
   atTick: (() => void) | undefined;
   /** Takes the group down. */
   readonly failed: (reason: string) => void;
-  private readonly around: GroupSurroundings;
+  private readonly around: GroupParts;
   private keeper: GroupKeeper | undefined;
   private readonly closing = new AbortController();
   private readonly releases: (() => unknown)[] = [];
   private openingReplica: Promise<Replica> | undefined;
   private closed: Promise<void> | undefined;
 
-  constructor(name: string, directory: string, around: GroupSurroundings, failed: (reason: string) => void) {
+  constructor(name: string, directory: string, around: GroupParts, failed: (reason: string) => void) {
     this.failed = (reason) => {
       if (!this.signal.aborted) failed(reason);
     };

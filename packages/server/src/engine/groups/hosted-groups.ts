@@ -22,7 +22,7 @@ import { type CopyFacts, factsOfState, tryWrite } from '@synod/coordination/cont
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { groupDirectory, isGroupName } from '@synod/runtime/volume/group-directory.ts';
 import { deleteState } from '../storage/replaced-state.ts';
-import type { GroupSurroundings } from './group-surroundings.ts';
+import type { GroupParts } from './group-parts.ts';
 import type {
   GroupLog,
   GroupLogOptions,
@@ -61,7 +61,7 @@ interface GroupFault {
 export class HostedGroups implements Groups, CopyKeeper {
   /** For `list`: how a group is in another process of the member. */
   elsewhere: ((name: string) => CopyFacts | undefined) | undefined;
-  private readonly around: GroupSurroundings;
+  private readonly around: GroupParts;
   /** A group that is down stays here, because it still knows which members its data needs. */
   private readonly groups = new Map<string, HostedGroup>();
   /** By group: its last fault. */
@@ -76,7 +76,7 @@ export class HostedGroups implements Groups, CopyKeeper {
   private readonly opening = new Set<string>();
   private readonly closing = new AbortController();
 
-  constructor(around: GroupSurroundings) {
+  constructor(around: GroupParts) {
     this.around = around;
     void this.begun.promise.then(() => {
       around.cluster.machine.state(placementsModule).listeners.add(() => setImmediate(() => this.review()));

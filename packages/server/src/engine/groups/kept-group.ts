@@ -5,7 +5,7 @@ import type { MemberId } from '@synod/consensus';
 import { groupsModule, hostsGroup, isEverywhere, placementsModule } from '@synod/coordination';
 import { type CopyPorts, PlacedCopy } from '@synod/coordination/control/placed-copy.ts';
 import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
-import type { GroupSurroundings } from './group-surroundings.ts';
+import type { GroupParts } from './group-parts.ts';
 import type { GroupState, PlacedGroup, PlacedGroupOptions, ServedCopy } from './groups-api.ts';
 
 /** See `ServedCopy.vacate`. */
@@ -20,7 +20,7 @@ export interface KeptGroupPorts extends Pick<CopyPorts, 'catchUp' | 'giveUp'> {
 export class KeptGroup implements PlacedGroup {
   readonly listeners = new Set<() => void>();
   private readonly options: PlacedGroupOptions;
-  private readonly around: GroupSurroundings;
+  private readonly around: GroupParts;
   private readonly ports: KeptGroupPorts;
   private readonly copy: PlacedCopy;
   /** These three are of the latest opening. */
@@ -29,7 +29,7 @@ export class KeptGroup implements PlacedGroup {
   private served: { readonly copy: ServedCopy; readonly ending: AbortController } | undefined;
   private toldHosts = '';
 
-  constructor(options: PlacedGroupOptions, around: GroupSurroundings, ports: KeptGroupPorts) {
+  constructor(options: PlacedGroupOptions, around: GroupParts, ports: KeptGroupPorts) {
     this.options = options;
     this.around = around;
     this.ports = ports;

@@ -10,7 +10,7 @@ import { DroppedGroups } from '@synod/coordination/control/dropped-groups.ts';
 import { syncNames } from '@synod/network/files/durable-files.ts';
 import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import { isForeign } from '../storage/other-disks.ts';
-import type { GroupSurroundings } from './group-surroundings.ts';
+import type { GroupParts } from './group-parts.ts';
 
 /** One process of a member. */
 export interface CopyKeeper extends MemberCopies {
@@ -24,14 +24,14 @@ const SWEEP_MS = 1_000;
 const WHOLLY = { recursive: true, force: true, maxRetries: 10 };
 
 export class MemberGroups implements MemberCopies {
-  private readonly around: GroupSurroundings;
+  private readonly around: GroupParts;
   private readonly keepers: () => readonly CopyKeeper[];
   /** The dropped groups of which this member has no files. */
   private readonly deleted = new Set<string>();
   private readonly dropped: DroppedGroups;
   private sweepAtMs = 0;
 
-  constructor(around: GroupSurroundings, keepers: () => readonly CopyKeeper[]) {
+  constructor(around: GroupParts, keepers: () => readonly CopyKeeper[]) {
     this.around = around;
     this.keepers = keepers;
     this.dropped = new DroppedGroups(around.cluster.machine);
@@ -105,7 +105,7 @@ export class MemberGroups implements MemberCopies {
  * shows the work to be done. @returns whether there was any
  */
 async function deleteGroup(
-  { dataDirectory, journalDirectory }: Pick<GroupSurroundings, 'dataDirectory' | 'journalDirectory'>,
+  { dataDirectory, journalDirectory }: Pick<GroupParts, 'dataDirectory' | 'journalDirectory'>,
   { name, number }: GroupRecord,
 ): Promise<boolean> {
   const directory = groupDirectory(dataDirectory, name);

@@ -15,7 +15,7 @@ import {
 } from '@synod/coordination';
 import { StoreShrinker } from '../../base/disk/store-shrinker.ts';
 import { forgetAwaitedState, isStateAwaited } from '../storage/replaced-state.ts';
-import type { ClusterAccess, GroupSurroundings } from './group-surroundings.ts';
+import type { ClusterAccess, GroupParts } from './group-parts.ts';
 import type { GroupState, GroupStateOptions } from './groups-api.ts';
 import { driverOf, type GroupDriver, type HostedGroup } from './hosted-group.ts';
 import { inTurns } from './in-turns.ts';
@@ -24,7 +24,7 @@ import { StateCheck } from './state-check.ts';
 export async function openStateGroup(
   group: HostedGroup,
   options: GroupStateOptions,
-  around: GroupSurroundings,
+  around: GroupParts,
 ): Promise<GroupState> {
   const { name, directory, transport, signal } = group;
   group.needsMember = options.needsMember;

@@ -17,15 +17,11 @@ import { NodeDisk } from '@synod/runtime/storage/node-disk.ts';
 import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import { STATE_FILE } from '../storage/lmdb-backend.ts';
 import { isStateAwaited } from '../storage/replaced-state.ts';
-import type { GroupSurroundings } from './group-surroundings.ts';
+import type { GroupParts } from './group-parts.ts';
 import type { GroupStateOptions, StoredState } from './groups-api.ts';
 
 /** See `Groups.entriesAfter`. */
-export function journalEntries(
-  around: GroupSurroundings,
-  group: GroupRecord,
-  after: number,
-): Entry[] | undefined {
+export function journalEntries(around: GroupParts, group: GroupRecord, after: number): Entry[] | undefined {
   const disk = new NodeDisk(around.dataDirectory, { [JOURNAL_DIRECTORY]: around.journalDirectory });
   const found = recoverJournal(disk, groupNumber(group.number));
   disk.close();
@@ -47,7 +43,7 @@ export function journalEntries(
 
 /** The journal's entries are applied only in memory: nothing commits this store. */
 export async function readStoredState(
-  around: GroupSurroundings,
+  around: GroupParts,
   group: GroupRecord,
   options: Pick<GroupStateOptions, 'modules'>,
 ): Promise<(StoredState & { close(): Promise<void> }) | undefined> {

@@ -11,7 +11,7 @@ import type { Capability } from '../../host/contract/capability.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import type { OwnCall } from '../../host/own-calls.ts';
-import { AutopilotDesk } from './autopilot-desk.ts';
+import { AutopilotService } from './autopilot-service.ts';
 import { clusterActions } from './cluster-calls.ts';
 import { CLUSTER_CALLS, JOIN_CALLS, SECRET_CALLS } from './declared-calls.ts';
 import { joinActions } from './join-calls.ts';
@@ -58,7 +58,7 @@ function memberRole({
 }: RoleParts): ManagedRole {
   const { ports } = control;
   const spareCount = (): number => ports.cluster.machine.directory.list().filter(isSpare).length;
-  const { observe } = new AutopilotDesk(host, settings, spareCount);
+  const { observe } = new AutopilotService(host, settings, spareCount);
   const autopilot = new Autopilot({ ...control, settings, observe });
   const parts = { capabilities, host, ports, home };
   const rotation = new RotationSteps(parts);

@@ -11,8 +11,8 @@ import { submit } from '../../host/service-calls.ts';
 import { SharedRate } from '../../host/shared-rate.ts';
 import { BRIEF_HISTORY, HOST_WAIT_MS, OWN_COPY_WAIT_MS, POLL_MS } from './limits.ts';
 import { NAMESPACE_MODULES } from './namespace-backup.ts';
+import type { NamespaceParts } from './namespace-parts.ts';
 import { openNamespacePort } from './namespace-port.ts';
-import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 import { routeTo } from './routing.ts';
 import { type NamespaceKeeper, ServedNamespace } from './served-namespace.ts';
 
@@ -24,14 +24,14 @@ export class KeptNamespace implements NamespaceKeeper {
   readonly passed = new Set<Socket>();
   /** Why the port is not open. */
   portProblem: string | undefined;
-  private readonly around: NamespaceSurroundings;
+  private readonly around: NamespaceParts;
   private readonly log: Log;
   private copy: ServedNamespace | undefined;
   private door: { readonly port: number; readonly listener: Listener } | undefined;
   private isOpeningPort = false;
   private isShut = false;
 
-  constructor(around: NamespaceSurroundings, namespace: Namespace) {
+  constructor(around: NamespaceParts, namespace: Namespace) {
     const { config, groups, service, log } = around.host;
     const { name, group } = namespace;
     this.around = around;

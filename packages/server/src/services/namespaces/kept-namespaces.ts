@@ -8,20 +8,20 @@ import { degraded, type HealthFinding } from '../../host/health.ts';
 import { KeptNamespace } from './kept-namespace.ts';
 import { POLL_MS, REVIEW_MS } from './limits.ts';
 import { addNamespaceMetrics } from './namespace-metrics.ts';
+import type { NamespaceParts } from './namespace-parts.ts';
 import { namespaceUrls } from './namespace-port.ts';
 import { ABOUT_KEPT, type NamespaceQuestion, type NamespaceReport } from './namespace-questions.ts';
-import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 import { takeRouted } from './routing.ts';
 import type { ServedNamespace } from './served-namespace.ts';
 
 export class KeptNamespaces {
-  private readonly around: NamespaceSurroundings;
+  private readonly around: NamespaceParts;
   /** By group. */
   private readonly kept = new Map<string, KeptNamespace>();
   private readonly timer: NodeJS.Timeout;
   private isEnding = false;
 
-  constructor(around: NamespaceSurroundings) {
+  constructor(around: NamespaceParts) {
     this.around = around;
     this.timer = setInterval(() => this.review(), REVIEW_MS).unref();
     addNamespaceMetrics(around.host.metrics, this.kept);

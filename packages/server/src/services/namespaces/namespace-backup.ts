@@ -8,7 +8,7 @@ import type {
   RestoredPart,
   RestoreSite,
 } from '../../host/contract/backup.ts';
-import type { NamespaceSurroundings } from './namespace-surroundings.ts';
+import type { NamespaceParts } from './namespace-parts.ts';
 
 /** The name of their calls, and of the owner of their parts. */
 export const NAMESPACES = 'namespaces';
@@ -25,12 +25,12 @@ export interface NamespaceFacts
 }
 
 export class NamespaceShare implements BackupShare {
-  private readonly around: NamespaceSurroundings;
+  private readonly around: NamespaceParts;
   private readonly underWay: BackupUnderWay;
   /** By group. Undefined until `prepare` has ended. */
   private parts: Map<string, CapturedPart> | undefined;
 
-  constructor(around: NamespaceSurroundings, underWay: BackupUnderWay) {
+  constructor(around: NamespaceParts, underWay: BackupUnderWay) {
     this.around = around;
     this.underWay = underWay;
   }

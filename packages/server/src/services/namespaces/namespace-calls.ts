@@ -21,9 +21,9 @@ import { currentPassphrases, sealSecret } from '../access-keys/secret-seal.ts';
 import { PIECE_WAIT_MS } from './limits.ts';
 import { countIn, invalid, nameIn, passwordIn, protocolIn, settingsIn } from './namespace-input.ts';
 import { askMembers, listNamespaces } from './namespace-list.ts';
+import type { NamespaceParts } from './namespace-parts.ts';
 import type { PortPlace } from './namespace-port.ts';
 import { ABOUT_KEPT, ABOUT_NEW, type FoundingQuestion } from './namespace-questions.ts';
-import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 
 /** The output of `create`, `restore` and `set`. */
 export interface NamespaceChanged {
@@ -34,7 +34,7 @@ export interface NamespaceChanged {
   readonly member?: string;
 }
 
-export function namespaceActions(around: NamespaceSurroundings) {
+export function namespaceActions(around: NamespaceParts) {
   return {
     list: async (_: object) => ({ namespaces: await listNamespaces(around) }),
     create: (_: object, call: OwnCall) => create(around, call, 'serving'),
@@ -67,7 +67,7 @@ const REFUSALS: Readonly<Record<Exclude<NamespacesChanged['outcome'], 'done'>, s
 };
 
 async function create(
-  around: NamespaceSurroundings,
+  around: NamespaceParts,
   call: OwnCall,
   stage: Namespace['stage'],
 ): Promise<NamespaceChanged> {
@@ -92,7 +92,7 @@ async function create(
   return { group, password, ...(stage === 'filling' && { member: host.service.memberId }) };
 }
 
-async function set(around: NamespaceSurroundings, call: OwnCall): Promise<NamespaceChanged> {
+async function set(around: NamespaceParts, call: OwnCall): Promise<NamespaceChanged> {
   const { group, protocol, port } = namespaceOf(around, call);
   const settings = settingsIn(call);
   const needsRoot = fieldIn(call, 'root') === true;
@@ -104,7 +104,7 @@ async function set(around: NamespaceSurroundings, call: OwnCall): Promise<Namesp
 }
 
 /** The client may have gone on to another member since the restore began. */
-async function fill({ host }: NamespaceSurroundings, call: OwnCall): Promise<object> {
+async function fill({ host }: NamespaceParts, call: OwnCall): Promise<object> {
   const bump = countIn(call, 'bump', 'a revision is bumped by a count') ?? 0;
   const question: FoundingQuestion = {
     kind: 'fill',
@@ -121,7 +121,7 @@ async function fill({ host }: NamespaceSurroundings, call: OwnCall): Promise<obj
   return {};
 }
 
-function namespaceOf({ cluster }: NamespaceSurroundings, call: OwnCall): Namespace {
+function namespaceOf({ cluster }: NamespaceParts, call: OwnCall): Namespace {
   const namespace = cluster.state(namespacesModule).named(textIn(call, 'name'));
   // A caller that names the group means no later namespace with the same name.
   if (namespace === undefined || (fieldIn(call, 'group') ?? namespace.group) !== namespace.group)
@@ -131,7 +131,7 @@ function namespaceOf({ cluster }: NamespaceSurroundings, call: OwnCall): Namespa
 
 /** With the given password, or with a new one if root is needed. */
 async function rootOf(
-  { host: { config, passwords }, protocols }: NamespaceSurroundings,
+  { host: { config, passwords }, protocols }: NamespaceParts,
   call: OwnCall,
   {
     protocol,
@@ -167,7 +167,7 @@ function keyOf(password: string, [passphrase]: readonly string[]): NamespaceRoot
   return { ...owner, sealedSecret: sealSecret(passphrase, owner, password), createdMs: Date.now() };
 }
 
-async function tryPort(around: NamespaceSurroundings, place: PortPlace): Promise<void> {
+async function tryPort(around: NamespaceParts, place: PortPlace): Promise<void> {
   const { port } = place;
   if (
     around.cluster

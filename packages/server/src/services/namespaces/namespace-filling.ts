@@ -5,7 +5,7 @@ import { namespacesModule } from '@synod/coordination/namespaces/namespaces-modu
 import { answered } from '../../host/own-calls.ts';
 import { read, submit } from '../../host/service-calls.ts';
 import { PIECE_WAIT_MS } from './limits.ts';
-import type { ManagingSurroundings } from './namespace-surroundings.ts';
+import type { ManagingParts } from './namespace-parts.ts';
 
 export interface FillPiece {
   readonly group: string;
@@ -18,7 +18,7 @@ export interface FillPiece {
 }
 
 export class NamespaceFilling {
-  private readonly around: ManagingSurroundings;
+  private readonly around: ManagingParts;
   private readonly pieces = new PassThrough().on('error', () => {});
   private readonly planted: Promise<void>;
   private failure: Error | undefined;
@@ -27,7 +27,7 @@ export class NamespaceFilling {
   private readonly late = setTimeout(() => this.callOff(), PIECE_WAIT_MS).unref();
   private bytes = 0;
 
-  constructor(around: ManagingSurroundings, first: FillPiece) {
+  constructor(around: ManagingParts, first: FillPiece) {
     this.around = around;
     this.planted = this.plant(first).catch((error: Error) => {
       this.failure = error;

@@ -18,14 +18,14 @@ import type { SharedRate } from '../../host/shared-rate.ts';
 import { tokensOf } from '../../host/tokens/group-tokens.ts';
 import { BACKUP_CALLS } from '../backup/taking/declared-calls.ts';
 import { serveImports } from '../imports/serve-imports.ts';
-import type { NamespaceSurroundings } from './namespace-surroundings.ts';
+import type { NamespaceParts } from './namespace-parts.ts';
 
 export interface NamespaceHost extends Host {
   readonly listeners: PortlessListeners;
 }
 
 export function namespaceHost(
-  { host, webTokenKeys }: NamespaceSurroundings,
+  { host, webTokenKeys }: NamespaceParts,
   { name, group, rate }: { readonly name: string; readonly group: string; readonly rate: SharedRate },
   state: GroupState,
 ): NamespaceHost {

@@ -4,12 +4,12 @@ import { placementsModule } from '@synod/coordination';
 import { askAll, type Question } from '@synod/coordination/control/questions.ts';
 import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
 import type { ListedNamespace } from '@synod/dashboard/glance/namespace-list.ts';
+import type { NamespaceParts } from './namespace-parts.ts';
 import { ABOUT_KEPT } from './namespace-questions.ts';
-import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 
 const { compare } = new Intl.Collator('en', { numeric: true });
 
-export async function listNamespaces(around: NamespaceSurroundings): Promise<ListedNamespace[]> {
+export async function listNamespaces(around: NamespaceParts): Promise<ListedNamespace[]> {
   const { host, cluster } = around;
   const namespaces = cluster.state(namespacesModule).list();
   if (namespaces.length === 0) return [];
@@ -44,7 +44,7 @@ export async function listNamespaces(around: NamespaceSurroundings): Promise<Lis
 
 /** The answers of the members that run, by their names. Undefined: a member is late, or starts. */
 export async function askMembers<Input, Answer>(
-  { host, cluster }: NamespaceSurroundings,
+  { host, cluster }: NamespaceParts,
   question: Question<Input, Answer>,
   input: NoInfer<Input>,
 ): Promise<{ readonly name: string; readonly answer: Answer | undefined }[]> {

@@ -5,7 +5,7 @@ import { socketPathOf } from '@synod/network/sockets/socket-url.ts';
 import type { Listener } from '../../host/listeners.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
 import { PORT_MAX } from './limits.ts';
-import type { NamespaceSurroundings } from './namespace-surroundings.ts';
+import type { NamespaceParts } from './namespace-parts.ts';
 
 export interface PortPlace {
   readonly protocol: string;
@@ -29,7 +29,7 @@ export function namespaceUrls(
 
 /** Rejects with a message for the operator, which lacks the member's name. */
 export async function openNamespacePort(
-  { host: { config, listeners }, protocols }: NamespaceSurroundings,
+  { host: { config, listeners }, protocols }: NamespaceParts,
   { protocol, port }: PortPlace,
   accept: (socket: Socket) => void,
 ): Promise<Listener> {

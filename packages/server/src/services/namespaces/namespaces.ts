@@ -5,17 +5,17 @@ import type { Protocol } from '../../host/host.ts';
 import { UNDO_IN_NAMESPACE } from '../undo/serve-undo.ts';
 import type { KeptNamespaces } from './kept-namespaces.ts';
 import { ROUTE_STREAM } from './limits.ts';
+import type { NamespaceParts } from './namespace-parts.ts';
 import { ABOUT_KEPT } from './namespace-questions.ts';
-import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 
 export class Namespaces implements Protocol {
-  private readonly around: NamespaceSurroundings;
+  private readonly around: NamespaceParts;
   private readonly records: NamespaceRecords;
   private kept: KeptNamespaces | undefined;
   private isServing = false;
   private isStopped = false;
 
-  constructor(around: NamespaceSurroundings) {
+  constructor(around: NamespaceParts) {
     const { host, cluster } = around;
     this.around = around;
     this.records = cluster.state(namespacesModule);

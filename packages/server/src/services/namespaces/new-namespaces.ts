@@ -4,19 +4,19 @@ import { namespacesModule } from '@synod/coordination/namespaces/namespaces-modu
 import type { Listener } from '../../host/listeners.ts';
 import { PORT_HOLD_MS } from './limits.ts';
 import { NamespaceFilling } from './namespace-filling.ts';
+import type { ManagingParts } from './namespace-parts.ts';
 import { openNamespacePort, type PortPlace } from './namespace-port.ts';
 import type { FoundingQuestion } from './namespace-questions.ts';
-import type { ManagingSurroundings } from './namespace-surroundings.ts';
 
 export class NewNamespaces {
-  private readonly around: ManagingSurroundings;
+  private readonly around: ManagingParts;
   /** By group: the restores that this member takes in. */
   private readonly fillings = new Map<string, NamespaceFilling>();
   /** By the namespace's port. */
   private readonly heldPorts = new Map<number, Listener>();
   private isEnding = false;
 
-  constructor(around: ManagingSurroundings) {
+  constructor(around: ManagingParts) {
     this.around = around;
   }
 

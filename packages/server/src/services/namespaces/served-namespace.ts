@@ -20,9 +20,9 @@ import type { SharedRate } from '../../host/shared-rate.ts';
 import { type PassedAnswer, type PassedCall, serveUndo, UNDO_CALLS } from '../undo/serve-undo.ts';
 import { IDLE_DISMISSED_MS, POLL_MS } from './limits.ts';
 import { type NamespaceHost, namespaceHost } from './namespace-host.ts';
+import type { NamespaceParts } from './namespace-parts.ts';
 import { namespaceUrls, portAt } from './namespace-port.ts';
 import { namespaceSecrets } from './namespace-secrets.ts';
-import type { NamespaceSurroundings } from './namespace-surroundings.ts';
 
 /** What outlasts a copy. */
 export interface NamespaceKeeper {
@@ -35,7 +35,7 @@ export interface NamespaceKeeper {
 
 export class ServedNamespace implements ServedCopy {
   readonly state: GroupState;
-  private readonly around: NamespaceSurroundings;
+  private readonly around: NamespaceParts;
   private readonly keeper: NamespaceKeeper;
   /** With the member that has passed each on, or this one. */
   private readonly clients = new Map<Socket, string>();
@@ -45,7 +45,7 @@ export class ServedNamespace implements ServedCopy {
   /** The last one that is done here. A rotation repeats it while another part fails, and it interrupts watches. */
   private revoked: Revocation | undefined;
 
-  constructor(around: NamespaceSurroundings, keeper: NamespaceKeeper, state: GroupState) {
+  constructor(around: NamespaceParts, keeper: NamespaceKeeper, state: GroupState) {
     this.around = around;
     this.keeper = keeper;
     this.state = state;

@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { type Epoch, logIndex, type MemberId, memberId, type StateImage } from '@synod/consensus';
-import { ArchiveDesk, piecesOf } from '../../../src/capabilities/postgres/backup/archive-desk.ts';
+import { ArchiveService, piecesOf } from '../../../src/capabilities/postgres/backup/archive-service.ts';
 import { WalArchive } from '../../../src/capabilities/postgres/log/archive.ts';
 import { ArchiveFiles } from '../../../src/capabilities/postgres/log/archive-files.ts';
 import { positionOf } from '../../../src/capabilities/postgres/log/archive-image.ts';
@@ -138,7 +138,7 @@ test('an undo reads what it was offered, although a new base copy has replaced t
   const members = new MemberCalls(ONE, { serve() {}, travelMs: () => 0 } as never);
   const replica = { read: (done: () => void) => done() };
   const parts = { self: ONE, archive, replica, disk: { figures: () => ({}) } };
-  const { read } = new ArchiveDesk(
+  const { read } = new ArchiveService(
     { members, calls: { serve() {} }, config: {} } as never,
     () => parts as never,
   );

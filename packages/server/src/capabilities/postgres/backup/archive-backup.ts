@@ -28,7 +28,7 @@ import { hasRestored } from '../roles/founding.ts';
 import type { RoleParts } from '../roles/role-parts.ts';
 import { PIECE_BYTES, WATCH_MS } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
-import { type ArchiveDesk, type OfferedArchive, piecesOf } from './archive-desk.ts';
+import { type ArchiveService, type OfferedArchive, piecesOf } from './archive-service.ts';
 import { logOf, type WalHold } from './wal-hold.ts';
 
 export interface ArchiveFacts {
@@ -41,7 +41,7 @@ export type WalPartFacts = Pick<DatabaseFacts, 'timelines'>;
 
 export interface ArchiveBackupParts {
   readonly hold: WalHold;
-  readonly desk: ArchiveDesk;
+  readonly archives: ArchiveService;
   readonly groups: Groups;
   /** Undefined while the group is not open. */
   running(): RoleParts | undefined;
@@ -137,7 +137,7 @@ export class ArchiveBackup implements BackupShare {
 
   /** The WAL between the last scheduled backup and the base copy. A restore does not read it. */
   private earlierWal({ content, files }: WalArchive, later: BackupSpan): CapturedPart[] {
-    const { hold, desk } = this.parts;
+    const { hold, archives } = this.parts;
     const to = later.from;
     const fits = ({ state }: OfferedArchive) => logOf(databaseOf(state)) === later.log && state.endLsn >= to;
     const lender = this.lender !== undefined && fits(this.lender) ? this.lender : undefined;
@@ -145,7 +145,7 @@ export class ArchiveBackup implements BackupShare {
     if (from >= to) return [];
     const read = () =>
       lender
-        ? piecesOf(desk.read, lender, { from, to })
+        ? piecesOf(archives.read, lender, { from, to })
         : walRecords(files, { ...content.state, endLsn: to }, from);
     const span = { ...later, from, to };
     return [
@@ -160,11 +160,11 @@ export class ArchiveBackup implements BackupShare {
   }
 
   private async findLender(archive: WalArchive): Promise<void> {
-    const { hold, desk } = this.parts;
+    const { hold, archives } = this.parts;
     await hold.refresh();
     const wantedLsn = hold.wantedLsn(archive.content);
     if (wantedLsn < archive.content.firstLsn)
-      this.lender = (await desk.offers({})).archives.find(({ firstLsn }) => firstLsn <= wantedLsn);
+      this.lender = (await archives.offers({})).archives.find(({ firstLsn }) => firstLsn <= wantedLsn);
   }
 
   private get archive(): WalArchive | undefined {

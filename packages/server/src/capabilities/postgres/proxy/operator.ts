@@ -45,7 +45,7 @@ const NEEDS_SUPERUSER = new SqlFailure(
 
 const upgrades = () => import('../upgrade/questions.ts');
 
-export class OperatorDesk {
+export class OperatorService {
   private readonly router: PrimaryRouter;
   private readonly service: CoordinationService;
   private readonly audit: Audit | undefined;

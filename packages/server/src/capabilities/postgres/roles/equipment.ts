@@ -13,7 +13,7 @@ import type { RoleParts } from './role-parts.ts';
 const EQUIP_AGAIN_MS = 3_000;
 
 /** Resolves when PostgreSQL can run, or the group closes. It leaves the server's files alone, because they are not to blame. */
-export async function untilEquipped(
+export async function waitForPrograms(
   parts: RoleParts,
   tell: (problem: string | undefined) => void,
 ): Promise<void> {

@@ -36,7 +36,7 @@ import { UPGRADE_DIRECTORY } from '../settings/settings.ts';
 import { inTime } from '../waiting/changes.ts';
 import { ArchiveFetcher } from './archive-fetcher.ts';
 import { DiskKeeper } from './disk-keeper.ts';
-import { untilEquipped } from './equipment.ts';
+import { waitForPrograms } from './equipment.ts';
 import { finishFounding, found, hasRestored } from './founding.ts';
 import { LinkWatch } from './link-watch.ts';
 import { LoginWatch } from './login-watch.ts';
@@ -235,7 +235,7 @@ export class Supervisor {
 
   private async keepRunning(): Promise<void> {
     const { stopped, log, directory } = this.parts;
-    const equip = (): Promise<void> => untilEquipped(this.parts, (problem) => (this.problem = problem));
+    const equip = (): Promise<void> => waitForPrograms(this.parts, (problem) => (this.problem = problem));
     await equip();
     while (!stopped.aborted && !this.isStopping) {
       try {

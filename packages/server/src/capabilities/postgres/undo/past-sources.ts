@@ -13,7 +13,7 @@ import {
   LaterBackup,
 } from '../../../services/backup/repository/repository.ts';
 import type { ArchiveFacts, WalPartFacts } from '../backup/archive-backup.ts';
-import { type OfferedArchive, piecesOf, type ReadPiece } from '../backup/archive-desk.ts';
+import { type OfferedArchive, piecesOf, type ReadPiece } from '../backup/archive-service.ts';
 import { logOf } from '../backup/wal-hold.ts';
 import type { ArchiveFiles } from '../log/archive-files.ts';
 import { ArchiveImageReader, newBaseName } from '../log/archive-image.ts';

@@ -15,7 +15,7 @@ import { textFlag } from '../../../terminal/commands/flags.ts';
 import { callService, checkFormat, firstWord, report } from '../../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { shellWord } from '../../../terminal/process/help-layout.ts';
-import { ARCHIVE_CALLS, type ReadPiece } from '../backup/archive-desk.ts';
+import { ARCHIVE_CALLS, type ReadPiece } from '../backup/archive-service.ts';
 import { WATCH_MS } from '../settings/limits.ts';
 import { binDirectoryOf } from '../settings/settings.ts';
 import { PastDatabase, type PastOrder } from './past-database.ts';

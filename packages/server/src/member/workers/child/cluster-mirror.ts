@@ -27,7 +27,7 @@ import type {
 import type { ClusterTime } from '@synod/coordination/state/cluster-time.ts';
 import { versionsModule } from '@synod/coordination/versions/versions-module.ts';
 import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
-import type { ClusterAccess } from '../../../engine/groups/group-surroundings.ts';
+import type { ClusterAccess } from '../../../engine/groups/group-parts.ts';
 import type { RemoteCalls } from '../../../engine/threads/call-channel.ts';
 import { MIRRORED_MODULES, type MirroredRow, type ParentCalls, type ParentFacts } from '../worker-calls.ts';
 

@@ -31,7 +31,7 @@ import { Namespaces } from '../../../services/namespaces/namespaces.ts';
 import { protocolsOf } from '../../../services/namespaces/protocols.ts';
 import { watchAssertions } from '../../assertion-watch.ts';
 import { handOver } from '../../hand-over.ts';
-import { groupSurroundings } from '../../host-groups.ts';
+import { groupParts } from '../../host-groups.ts';
 import { passwordHasher, sharedSettings } from '../../member-settings.ts';
 import type { ParentCalls, WorkerCalls, WorkerPhase, WorkerStart } from '../worker-calls.ts';
 import { ClusterMirror } from './cluster-mirror.ts';
@@ -119,7 +119,7 @@ export class RunningWorker {
       Array.from(cluster.facts.peers.keys(), (peer) => ({ peer, connectedSinceMs: 0 })),
     );
     this.groups = new HostedGroups(
-      groupSurroundings({
+      groupParts({
         ...owner,
         cluster,
         settings: { ...settings, time: cluster.time, isMemoryFull: () => cluster.facts.isMemoryFull },

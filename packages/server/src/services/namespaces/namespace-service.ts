@@ -6,17 +6,17 @@ import type { RunningCapability } from '../../host/contract/capability.ts';
 import { type HealthFinding, warning } from '../../host/health.ts';
 import { NAMESPACE_CALLS } from './declared-calls.ts';
 import { NamespaceShare } from './namespace-backup.ts';
+import type { ManagingParts } from './namespace-parts.ts';
 import { ABOUT_NEW } from './namespace-questions.ts';
-import type { ManagingSurroundings } from './namespace-surroundings.ts';
 import type { NewNamespaces } from './new-namespaces.ts';
 
-export class NamespaceDesk implements RunningCapability {
-  private readonly around: ManagingSurroundings;
+export class NamespaceService implements RunningCapability {
+  private readonly around: ManagingParts;
   private readonly records: NamespaceRecords;
   private founding: NewNamespaces | undefined;
   private isServing = false;
 
-  constructor(around: ManagingSurroundings) {
+  constructor(around: ManagingParts) {
     const { host, cluster } = around;
     this.around = around;
     this.records = cluster.state(namespacesModule);

@@ -36,7 +36,7 @@ export type SharedSettings = Omit<
   | 'observe'
 >;
 
-export interface GroupSurroundings {
+export interface GroupParts {
   readonly cluster: ClusterAccess;
   readonly settings: SharedSettings;
   readonly transport: Transport;

@@ -36,7 +36,7 @@ const HOLDS: Record<
   ],
 };
 
-export class AutopilotDesk {
+export class AutopilotService {
   private readonly host: Host;
   private readonly settings: () => AutopilotSettings;
   /** Why it takes no step although something is amiss. */

@@ -26,7 +26,7 @@ export interface HealthSources {
   readonly capabilities: ReadonlyMap<string, RunningCapability>;
 }
 
-export class HealthDesk implements ClusterHealth {
+export class HealthService implements ClusterHealth {
   readonly route: HttpRoute = {
     ...CLUSTER_HEALTH_ROUTE,
     handler: (...request) => void this.answerRoute(...request),

@@ -5,7 +5,7 @@ import type { BasicHost, Host } from '../../host/host.ts';
 import type { WebTokenKeys } from '../../host/tokens/web-token-kind.ts';
 import type { NamespaceProtocols } from './protocols.ts';
 
-export interface NamespaceSurroundings {
+export interface NamespaceParts {
   readonly host: BasicHost;
   readonly protocols: NamespaceProtocols;
   /** Group 0. */
@@ -17,7 +17,7 @@ export interface NamespaceSurroundings {
 }
 
 /** Only the member's own process restores namespaces. */
-export interface ManagingSurroundings extends NamespaceSurroundings {
+export interface ManagingParts extends NamespaceParts {
   readonly host: Host;
   /** Writes the first copy of a group. It is durable when this resolves. */
   readonly plantGroup: (planting: GroupPlanting) => Promise<void>;

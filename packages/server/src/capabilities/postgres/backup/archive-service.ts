@@ -35,7 +35,7 @@ interface WantedPiece {
 
 export type ReadPiece = (wanted: WantedPiece) => Promise<{ readonly base64: string }>;
 
-export const ARCHIVE_CALLS = ownService<Pick<ArchiveDesk, 'offers' | 'read'>>({
+export const ARCHIVE_CALLS = ownService<Pick<ArchiveService, 'offers' | 'read'>>({
   name: 'postgres-archive',
   actions: {
     offers: { access: 'root', audit: [], isRepeatable: true, waitMs: STALL_MS },
@@ -47,7 +47,7 @@ export const ARCHIVE_CALLS = ownService<Pick<ArchiveDesk, 'offers' | 'read'>>({
 const OFFER = question<null, OfferedArchive[]>('postgres-offer', SLOW_DISK_MS);
 const PIECE = question<WantedPiece, string[]>('postgres-piece', STALL_MS);
 
-export class ArchiveDesk {
+export class ArchiveService {
   private readonly host: BasicHost;
   private readonly running: () => RoleParts | undefined;
 
