@@ -78,9 +78,9 @@ test('a managed cluster reserves these flags, and all others belong to one membe
 
 test('a managed member remembers these flags', () => {
   const empty = new Map(WORKING.map((name) => [name as 'name', { text: '', origin: name }]));
-  const kept = withoutTakenBack(empty);
+  const kept = withoutTakenBack(flagsWith(CAPABILITIES), empty);
   assert.deepEqual(
-    [...empty.keys()].filter((name) => !kept.has(name) && !/^(discovery-user|update-peer-urls)$/.test(name)),
+    [...empty.keys()].filter((name) => !kept.has(name)),
     REMEMBERED,
   );
 });

@@ -19,13 +19,6 @@ test('a witness has no address for clients, and never wants to lead', () => {
   assert.equal(config.leaderRank, 0);
 });
 
-test('a witness need not share the limits of requests', () => {
-  const limitsOf = (line: string) =>
-    Object.keys(accepted(line).sharedFlags ?? {}).filter((name) => name.startsWith('max-'));
-  assert.deepEqual(limitsOf(''), ['max-request-bytes', 'max-txn-ops']);
-  assert.deepEqual(limitsOf('--witness'), []);
-});
-
 test('a flag that contradicts --witness is named', () => {
   const ports = [
     'client',

@@ -1,13 +1,19 @@
 /** A whole capability, as an example to start from. It keeps one greeting in a key, and serves it on a port of its own. */
 
-import { works } from '../../src/base/flags/flag-table.ts';
+import { flag } from '../../src/base/flags/flag-table.ts';
 import { optionalUrlsOf } from '../../src/base/flags/flag-values.ts';
 import type { Capability } from '../../src/host/contract/capability.ts';
 import { commandsOf } from '../../src/terminal/commands/client-command.ts';
 
 export const toy: Capability<readonly string[]> = {
   name: 'toy',
-  flags: { 'listen-toy-urls': works('urls', '', 'addresses to serve the greeting on; empty: none') },
+  flags: {
+    'listen-toy-urls': flag({
+      kind: 'urls',
+      scope: 'member',
+      help: 'addresses to serve the greeting on; empty: none',
+    }),
+  },
   configure(flags) {
     const urls = optionalUrlsOf(flags.of('listen-toy-urls'));
     return { settings: urls.length === 0 ? undefined : urls, urls };

@@ -2,10 +2,26 @@
 
 export type FlagKind = 'string' | 'urls' | 'boolean' | 'count' | 'milliseconds' | 'duration' | 'list';
 
+/** Who sets a flag in a managed cluster. */
+export type FlagScope =
+  /** It is a replicated setting. */
+  | 'cluster'
+  /** It describes one machine or one start. */
+  | 'member'
+  /** It gives one member its role, an address or a place. Outside a set, it lasts until a start gives another value. */
+  | 'remembered'
+  /** The member sets it itself, or it would undo the member's security. */
+  | 'reserved';
+
 export interface WorkingFlag {
   readonly status: 'works';
   readonly kind: FlagKind;
   readonly default: string;
+  readonly scope: FlagScope;
+  /** `synod health` shows the values of members that differ, so it must not be a secret. A capability's flags count where it is on. */
+  readonly mustMatch?: true | 'unless-witness';
+  /** Other values are paths. Members have different working directories, so a setting must be an absolute one. */
+  readonly isPathUnless?: RegExp;
   readonly help: string;
   /** The allowed values; undefined: any. */
   readonly choices?: readonly string[];
@@ -31,11 +47,7 @@ export interface FlagReader<Table = FlagTable> {
   of(name: keyof Table & string): GivenValue;
 }
 
-export function works(
-  kind: FlagKind,
-  defaultText: string,
-  help: string,
-  values: Pick<WorkingFlag, 'choices' | 'laterChoices'> = {},
-): WorkingFlag {
-  return { status: 'works', kind, default: defaultText, help, ...values };
+/** Without a default, the flag is empty. */
+export function flag(declared: Omit<WorkingFlag, 'status' | 'default'> & { default?: string }): WorkingFlag {
+  return { status: 'works', default: '', ...declared };
 }

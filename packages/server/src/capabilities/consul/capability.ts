@@ -7,7 +7,6 @@ export const consul: Capability<ConsulSettings> = {
   name: 'consul',
   isServedByObservers: true,
   flags: CONSUL_FLAGS,
-  sharedFlags: ['consul-datacenter', 'consul-kv-prefix'],
   clientCertificates: { consul: 'usual' },
   configure: configureConsul,
   tools: {

@@ -1,7 +1,7 @@
 /** The flags of Consul's HTTP API and DNS. */
 
 import { refuse } from '../../base/flags/config-problem.ts';
-import { type FlagReader, works } from '../../base/flags/flag-table.ts';
+import { type FlagReader, flag } from '../../base/flags/flag-table.ts';
 import { booleanOf, countOf, listOf, optionalUrlsOf } from '../../base/flags/flag-values.ts';
 import type { Configured } from '../../host/contract/capability.ts';
 import { TargetRules } from './checks/target-rules.ts';
@@ -9,38 +9,53 @@ import type { ConsulHttpSettings, ConsulSettings } from './consul.ts';
 import { DNS_FLAGS, dnsSettings } from './dns/dns-flags.ts';
 
 export const CONSUL_FLAGS = {
-  'listen-consul-urls': works('urls', '', 'addresses to listen on for Consul’s clients; empty: none'),
-  'consul-datacenter': works('string', 'dc1', 'the datacenter that Consul’s clients are told'),
-  'consul-kv-prefix': works(
-    'string',
-    '',
-    'keep the keys of Consul’s clients below this prefix; empty: all protocols share all keys',
-  ),
-  'consul-kv-max-value-size': works(
-    'count',
-    '524288',
-    'maximum size in bytes of a value or a transaction of Consul’s clients; above --max-request-bytes, raise that too',
-  ),
-  'consul-node-meta': works(
-    'list',
-    '',
-    'metadata of this member’s node for Consul’s clients, such as rack=7',
-  ),
-  'consul-client-nodes': works(
-    'boolean',
-    'true',
-    'give Consul’s clients on other machines nodes of their own, which outlive this member',
-  ),
-  'consul-check-targets': works(
-    'list',
-    'network',
-    'addresses and ranges that health checks may connect to; network: all but loopback, link-local and metadata addresses',
-  ),
-  'consul-script-checks': works(
-    'boolean',
-    'false',
-    'let everybody who may register a service run programs on this machine as health checks',
-  ),
+  'listen-consul-urls': flag({
+    kind: 'urls',
+    scope: 'remembered',
+    help: 'addresses to listen on for Consul’s clients; empty: none',
+  }),
+  'consul-datacenter': flag({
+    kind: 'string',
+    default: 'dc1',
+    scope: 'cluster',
+    mustMatch: true,
+    help: 'the datacenter that Consul’s clients are told',
+  }),
+  'consul-kv-prefix': flag({
+    kind: 'string',
+    scope: 'cluster',
+    mustMatch: true,
+    help: 'keep the keys of Consul’s clients below this prefix; empty: all protocols share all keys',
+  }),
+  'consul-kv-max-value-size': flag({
+    kind: 'count',
+    default: '524288',
+    scope: 'cluster',
+    help: 'maximum size in bytes of a value or a transaction of Consul’s clients; above --max-request-bytes, raise that too',
+  }),
+  'consul-node-meta': flag({
+    kind: 'list',
+    scope: 'remembered',
+    help: 'metadata of this member’s node for Consul’s clients, such as rack=7',
+  }),
+  'consul-client-nodes': flag({
+    kind: 'boolean',
+    default: 'true',
+    scope: 'cluster',
+    help: 'give Consul’s clients on other machines nodes of their own, which outlive this member',
+  }),
+  'consul-check-targets': flag({
+    kind: 'list',
+    default: 'network',
+    scope: 'cluster',
+    help: 'addresses and ranges that health checks may connect to; network: all but loopback, link-local and metadata addresses',
+  }),
+  'consul-script-checks': flag({
+    kind: 'boolean',
+    default: 'false',
+    scope: 'cluster',
+    help: 'let everybody who may register a service run programs on this machine as health checks',
+  }),
   ...DNS_FLAGS,
 };
 

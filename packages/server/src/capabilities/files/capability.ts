@@ -11,7 +11,6 @@ export const files: Capability<FileSettings> = {
   inWorker: 'only',
   hasOwnThread: true,
   flags: FILE_FLAGS,
-  sharedFlags: ['s3-region', 'files-allow-anonymous'],
   clientCertificates: { s3: 'unusual', webdav: 'unusual' },
   configure: configureFiles,
   commands: {

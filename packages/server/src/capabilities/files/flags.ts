@@ -1,25 +1,47 @@
 /** The flags of the file store and its two protocols. */
 
-import { type FlagReader, works } from '../../base/flags/flag-table.ts';
+import { type FlagReader, flag } from '../../base/flags/flag-table.ts';
 import { booleanOf, countOf, invalid, listOf, optionalUrlsOf } from '../../base/flags/flag-values.ts';
 import type { ConfigureContext, Configured } from '../../host/contract/capability.ts';
 import type { FileSettings } from './doors/door-config.ts';
 
 export const FILE_FLAGS = {
-  'listen-s3-urls': works('urls', '', 'addresses to listen on for clients of Amazon S3; empty: none'),
-  'listen-webdav-urls': works('urls', '', 'addresses to listen on for clients of WebDAV; empty: none'),
-  's3-region': works('string', 'us-east-1', 'the region that S3 clients are told'),
-  's3-domains': works('string', 'localhost', 'domains below which a host name is that of a bucket'),
-  'files-allow-anonymous': works(
-    'boolean',
-    'false',
-    'serve files to other machines although the cluster has no access keys or authentication',
-  ),
-  'files-reserve-bytes': works(
-    'count',
-    '1073741824',
-    'room that files leave free on the disk, if it is more than --min-free-bytes',
-  ),
+  'listen-s3-urls': flag({
+    kind: 'urls',
+    scope: 'remembered',
+    help: 'addresses to listen on for clients of Amazon S3; empty: none',
+  }),
+  'listen-webdav-urls': flag({
+    kind: 'urls',
+    scope: 'remembered',
+    help: 'addresses to listen on for clients of WebDAV; empty: none',
+  }),
+  's3-region': flag({
+    kind: 'string',
+    default: 'us-east-1',
+    scope: 'cluster',
+    mustMatch: true,
+    help: 'the region that S3 clients are told',
+  }),
+  's3-domains': flag({
+    kind: 'string',
+    default: 'localhost',
+    scope: 'cluster',
+    help: 'domains below which a host name is that of a bucket',
+  }),
+  'files-allow-anonymous': flag({
+    kind: 'boolean',
+    default: 'false',
+    scope: 'cluster',
+    mustMatch: true,
+    help: 'serve files to other machines although the cluster has no access keys or authentication',
+  }),
+  'files-reserve-bytes': flag({
+    kind: 'count',
+    default: '1073741824',
+    scope: 'cluster',
+    help: 'room that files leave free on the disk, if it is more than --min-free-bytes',
+  }),
 };
 
 type Values = FlagReader<typeof FILE_FLAGS>;

@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import { onlyLineOf } from '@synod/network/files/file-text.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
-import { type FlagReader, type GivenValue, works } from '../../base/flags/flag-table.ts';
+import { type FlagReader, flag, type GivenValue } from '../../base/flags/flag-table.ts';
 import { countOf, invalid, listenUrlsOf } from '../../base/flags/flag-values.ts';
 import type { ConfigureContext, Configured } from '../../host/contract/capability.ts';
 import {
@@ -15,29 +15,42 @@ import {
 } from './settings/settings.ts';
 
 export const POSTGRES_FLAGS = {
-  'listen-postgres-urls': works('urls', '', 'addresses that lead to the primary PostgreSQL; empty: none'),
-  'listen-postgres-read-urls': works(
-    'urls',
-    '',
-    'addresses for reads from this member’s PostgreSQL, which may lag',
-  ),
-  'postgres-bin': works(
-    'string',
-    '',
-    'directories with postgres and initdb (NEW:OLD), or npm; empty: the machine’s, else npm’s',
-  ),
-  'postgres-password-file': works(
-    'string',
-    '',
-    'file with the first password of the role postgres; empty: a random one',
-  ),
-  'postgres-settings': works('string', '', 'parameters of PostgreSQL: name=value, separated by semicolons'),
-  'postgres-user': works('string', '', 'system user for PostgreSQL if the member runs as root'),
-  'postgres-min-free-bytes': works(
-    'count',
-    '0',
-    'with less free disk space, PostgreSQL becomes read-only even above --min-free-bytes',
-  ),
+  'listen-postgres-urls': flag({
+    kind: 'urls',
+    scope: 'remembered',
+    help: 'addresses that lead to the primary PostgreSQL; empty: none',
+  }),
+  'listen-postgres-read-urls': flag({
+    kind: 'urls',
+    scope: 'remembered',
+    help: 'addresses for reads from this member’s PostgreSQL, which may lag',
+  }),
+  'postgres-bin': flag({
+    kind: 'string',
+    scope: 'remembered',
+    help: 'directories with postgres and initdb (NEW:OLD), or npm; empty: the machine’s, else npm’s',
+  }),
+  'postgres-password-file': flag({
+    kind: 'string',
+    scope: 'member',
+    help: 'file with the first password of the role postgres; empty: a random one',
+  }),
+  'postgres-settings': flag({
+    kind: 'string',
+    scope: 'cluster',
+    help: 'parameters of PostgreSQL: name=value, separated by semicolons',
+  }),
+  'postgres-user': flag({
+    kind: 'string',
+    scope: 'remembered',
+    help: 'system user for PostgreSQL if the member runs as root',
+  }),
+  'postgres-min-free-bytes': flag({
+    kind: 'count',
+    default: '0',
+    scope: 'cluster',
+    help: 'with less free disk space, PostgreSQL becomes read-only even above --min-free-bytes',
+  }),
 };
 
 type Values = FlagReader<typeof POSTGRES_FLAGS>;

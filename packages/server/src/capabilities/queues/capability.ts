@@ -9,7 +9,6 @@ import type { SqsSettings } from './model/settings.ts';
 export const queues: Capability<SqsSettings> = {
   name: 'queues',
   flags: QUEUE_FLAGS,
-  sharedFlags: ['sqs-region', 'sqs-account', 'queue-groups'],
   clientCertificates: { sqs: 'unusual' },
   configure: configureQueues,
   inWorker: 'too',

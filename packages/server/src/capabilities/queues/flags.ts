@@ -1,31 +1,56 @@
 /** The flags of queues. */
 
 import { QUEUE_GROUPS_MAX } from '@synod/coordination/queues/limits.ts';
-import { type FlagReader, works } from '../../base/flags/flag-table.ts';
+import { type FlagReader, flag } from '../../base/flags/flag-table.ts';
 import { booleanOf, countOf, invalid, optionalUrlsOf } from '../../base/flags/flag-values.ts';
 import type { ConfigureContext, Configured } from '../../host/contract/capability.ts';
 import type { SqsSettings } from './model/settings.ts';
 
 export const QUEUE_FLAGS = {
-  'listen-sqs-urls': works('urls', '', 'addresses to listen on for clients of Amazon SQS; empty: none'),
-  'sqs-region': works('string', 'us-east-1', 'the region in the ARNs of queues'),
-  'sqs-account': works('string', '000000000000', 'the account in the URLs and ARNs of queues'),
-  'sqs-allow-unsigned': works(
-    'boolean',
-    'false',
-    'serve SQS clients on other machines although the cluster has no access keys',
-  ),
-  'sqs-cooldowns': works(
-    'boolean',
-    'false',
-    'as AWS, refuse a second purge, or the name of a deleted queue, for 60 seconds',
-  ),
-  'queue-names-in-metrics': works(
-    'boolean',
-    'false',
-    'name queues in the metrics although authentication is on',
-  ),
-  'queue-groups': works('count', '2', 'how many replicated logs new queues are spread over'),
+  'listen-sqs-urls': flag({
+    kind: 'urls',
+    scope: 'remembered',
+    help: 'addresses to listen on for clients of Amazon SQS; empty: none',
+  }),
+  'sqs-region': flag({
+    kind: 'string',
+    default: 'us-east-1',
+    scope: 'cluster',
+    mustMatch: true,
+    help: 'the region in the ARNs of queues',
+  }),
+  'sqs-account': flag({
+    kind: 'string',
+    default: '000000000000',
+    scope: 'cluster',
+    mustMatch: true,
+    help: 'the account in the URLs and ARNs of queues',
+  }),
+  'sqs-allow-unsigned': flag({
+    kind: 'boolean',
+    default: 'false',
+    scope: 'cluster',
+    help: 'serve SQS clients on other machines although the cluster has no access keys',
+  }),
+  'sqs-cooldowns': flag({
+    kind: 'boolean',
+    default: 'false',
+    scope: 'cluster',
+    help: 'as AWS, refuse a second purge, or the name of a deleted queue, for 60 seconds',
+  }),
+  'queue-names-in-metrics': flag({
+    kind: 'boolean',
+    default: 'false',
+    scope: 'cluster',
+    help: 'name queues in the metrics although authentication is on',
+  }),
+  'queue-groups': flag({
+    kind: 'count',
+    default: '2',
+    scope: 'cluster',
+    mustMatch: true,
+    help: 'how many replicated logs new queues are spread over',
+  }),
 };
 
 type Values = FlagReader<typeof QUEUE_FLAGS>;

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { SASL_SUPER } from '@synod/coordination/tree/access-lists.ts';
 import { textOfFile } from '@synod/network/files/file-text.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
-import { type FlagReader, type GivenValue, works } from '../../base/flags/flag-table.ts';
+import { type FlagReader, flag, type GivenValue } from '../../base/flags/flag-table.ts';
 import { booleanOf, countOf, invalid, listenUrlsOf } from '../../base/flags/flag-values.ts';
 import type { ConfigureContext, Configured } from '../../host/contract/capability.ts';
 import type { LoginOptions } from './rights/login-users.ts';
@@ -14,19 +14,32 @@ import type { ZooKeeperSettings } from './settings/settings.ts';
 import { shortestSessionMs } from './settings/settings.ts';
 
 export const ZOOKEEPER_FLAGS = {
-  'listen-zookeeper-urls': works('urls', '', 'addresses to listen on for ZooKeeper clients; empty: none'),
-  'zookeeper-config-file': works('string', '', 'file with settings of ZooKeeper: zoo.cfg'),
-  'zookeeper-jaas-file': works('string', '', 'JAAS file with the users of SASL DIGEST-MD5'),
-  'zookeeper-require-auth': works(
-    'boolean',
-    'false',
-    'ZooKeeper clients may do nothing until they have logged in',
-  ),
-  'zookeeper-settings': works(
-    'string',
-    '',
-    'settings of ZooKeeper, as in zoo.cfg: name=value, separated by semicolons',
-  ),
+  'listen-zookeeper-urls': flag({
+    kind: 'urls',
+    scope: 'remembered',
+    help: 'addresses to listen on for ZooKeeper clients; empty: none',
+  }),
+  'zookeeper-config-file': flag({
+    kind: 'string',
+    scope: 'member',
+    help: 'file with settings of ZooKeeper: zoo.cfg',
+  }),
+  'zookeeper-jaas-file': flag({
+    kind: 'string',
+    scope: 'member',
+    help: 'JAAS file with the users of SASL DIGEST-MD5',
+  }),
+  'zookeeper-require-auth': flag({
+    kind: 'boolean',
+    default: 'false',
+    scope: 'cluster',
+    help: 'ZooKeeper clients may do nothing until they have logged in',
+  }),
+  'zookeeper-settings': flag({
+    kind: 'string',
+    scope: 'cluster',
+    help: 'settings of ZooKeeper, as in zoo.cfg: name=value, separated by semicolons',
+  }),
 };
 
 type Values = FlagReader<typeof ZOOKEEPER_FLAGS>;

@@ -8,8 +8,8 @@ import { CAPABILITIES } from '../../capabilities/list.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
-import { flagNamed, flagsWith } from '../../member/config/flags.ts';
-import { capabilitiesIn, LIVE_SETTINGS, REMEMBERED_FLAGS } from '../../member/managed/cluster-settings.ts';
+import { flagNamed, flagsWith, scopeOf } from '../../member/config/flags.ts';
+import { capabilitiesIn, LIVE_SETTINGS } from '../../member/managed/cluster-settings.ts';
 import { JOIN_CALLS } from '../../member/managed/declared-calls.ts';
 import { SLOW_JOIN_MS, TOKEN_TTL_MS } from '../../member/managed/limits.ts';
 import {
@@ -101,10 +101,10 @@ async function prepare(
 
 function withRemembered(line: ManagedLine, warn: (message: string) => void): ManagedLine {
   const flags = new Map(line.flags);
+  const known = flagsWith(line.sources.capabilities);
   // A member that moves leaves its former URLs behind.
   const isWanted = (name: string): boolean =>
-    REMEMBERED_FLAGS.test(name) && !(name.endsWith('-urls') && flags.has('update-peer-urls'));
-  const known = flagsWith(line.sources.capabilities);
+    scopeOf(known, name) === 'remembered' && !(name.endsWith('-urls') && flags.has('update-peer-urls'));
   for (const [word, text] of rememberedFlags(line.directory, isWanted, warn)) {
     const name = flagNamed(known, word);
     if (name === undefined || flags.has(name)) continue;
@@ -121,7 +121,7 @@ function noteFlags(
   line: ManagedLine,
   warn: (message: string) => void,
 ): void {
-  const flags = [...withoutTakenBack(line.flags)]
+  const flags = [...withoutTakenBack(flagsWith(line.sources.capabilities), line.flags)]
     .filter(([name, { text }]) => !NOT_FOR_UNITS.test(name) && record.setup.settings[name] !== text)
     .map(([name, { text }]) => `--${name}=${text}`);
   noteStart(directory, { command: 'join', flags }, warn);

@@ -33,8 +33,6 @@ interface CapabilityOn<OwnHost, Settings> {
   readonly name: string;
   /** Flags of `synod start`. Each is also a variable, and a key of the configuration file. */
   readonly flags: FlagTable;
-  /** Those that all members should agree on. `synod health` shows their values if they differ, so none may be a secret. */
-  readonly sharedFlags?: readonly string[];
   /** Its ports that can have TLS, by their names in `--client-cert-ports`, and whether their clients usually can show a certificate. */
   readonly clientCertificates?: Readonly<Record<string, 'usual' | 'unusual'>>;
   /** @throws ConfigFailure */

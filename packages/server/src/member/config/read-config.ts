@@ -50,17 +50,6 @@ export function readConfig(sources: ConfigSources): ConfigResult {
   }
 }
 
-/** Members that differ in these behave differently as leaders, or refuse what the others take. */
-const SHARED_FLAGS: readonly WorkingFlagName[] = [
-  'heartbeat-interval',
-  'election-timeout',
-  'quota-backend-bytes',
-  'auto-compaction-mode',
-  'auto-compaction-retention',
-  'corrupt-check-time',
-  'upgrade-trial',
-];
-
 /** etcd's limit. */
 const ELECTION_TIMEOUT_MS_MAX = 50_000;
 const HEARTBEATS_PER_ELECTION_MIN = 5;
@@ -221,18 +210,12 @@ function configureCapabilities(
         `an observer does not serve ${name}. Leave out the flag with ${urls}, and send those clients to the members.`,
       );
   const on = all.filter((one) => one.settings !== undefined && !unserved.includes(one));
-  const forClients = [
-    'max-request-bytes',
-    'encrypted-at-rest',
-    'max-txn-ops',
-    ...on.flatMap(({ sharedFlags = [] }) => sharedFlags),
-  ];
-  const shared = [
-    ...SHARED_FLAGS,
-    ...(booleanOf(values.of('witness')) ? [] : (forClients as WorkingFlagName[])),
-  ];
+  const isWitness = booleanOf(values.of('witness'));
+  const shared = Object.entries<StartFlag>(flagsWith(isWitness ? [] : on)).filter(
+    ([, flag]) => flag.status === 'works' && (isWitness ? flag.mustMatch === true : flag.mustMatch),
+  );
   return {
-    sharedFlags: Object.fromEntries(shared.map((name) => [name, values.of(name).text])),
+    sharedFlags: Object.fromEntries(shared.map(([name]) => [name, values.of(name as WorkingFlagName).text])),
     capabilities: Object.fromEntries(on.map(({ name, settings }) => [name, settings])),
     capabilityThreads: on.filter(({ hasOwnThread }) => hasOwnThread).length,
     paces: Object.assign({}, ...all.map(({ paces }) => paces)),

@@ -6,11 +6,11 @@ import type { AutopilotSettings } from '@synod/coordination/control/managed/auto
 import type { LiveSetting } from '@synod/coordination/control/managed/rolling-settings.ts';
 import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
-import { type FlagKind, type GivenValue, works } from '../../base/flags/flag-table.ts';
+import { type FlagKind, flag, type GivenValue } from '../../base/flags/flag-table.ts';
 import { booleanOf, durationMsOf, invalid, listOf, wholeNumberOf } from '../../base/flags/flag-values.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { closestWord } from '../config/closest-word.ts';
-import { type FlagName, flagsWith, type StartFlag } from '../config/flags.ts';
+import { type FlagName, flagsWith, type StartFlag, scopeOf } from '../config/flags.ts';
 import {
   AUTHORITY_WARNING_MS,
   CERTIFICATE_LIFETIME_MS_MIN,
@@ -19,48 +19,43 @@ import {
 } from './limits.ts';
 
 const CERTIFICATE_SETTINGS = {
-  'certificate-lifetime': works(
-    'duration',
-    '720h',
-    'how long a member’s certificate lasts; it is renewed after half',
-  ),
-  'certificate-hosts': works(
-    'list',
-    '',
-    'further names and addresses in the certificates, such as a load balancer’s',
-  ),
+  'certificate-lifetime': flag({
+    kind: 'duration',
+    default: '720h',
+    scope: 'cluster',
+    help: 'how long a member’s certificate lasts; it is renewed after half',
+  }),
+  'certificate-hosts': flag({
+    kind: 'list',
+    scope: 'cluster',
+    help: 'further names and addresses in the certificates, such as a load balancer’s',
+  }),
 };
 
 export const AUTOPILOT_SETTINGS = {
-  voters: works('count', '', 'how many members vote; further ones become spares (default: all vote)'),
-  autopilot: works('boolean', 'true', 'let spares take the places of dead voters (default: true)'),
-  'autopilot-dead-after': works(
-    'duration',
-    '5m',
-    'a member that is silent for this long is dead (default: 5m)',
-  ),
+  voters: flag({
+    kind: 'count',
+    scope: 'cluster',
+    help: 'how many members vote; further ones become spares (default: all vote)',
+  }),
+  autopilot: flag({
+    kind: 'boolean',
+    default: 'true',
+    scope: 'cluster',
+    help: 'let spares take the places of dead voters (default: true)',
+  }),
+  'autopilot-dead-after': flag({
+    kind: 'duration',
+    default: '5m',
+    scope: 'cluster',
+    help: 'a member that is silent for this long is dead (default: 5m)',
+  }),
 };
 
 export const LIVE_SETTINGS = { ...CERTIFICATE_SETTINGS, ...AUTOPILOT_SETTINGS } satisfies Record<
   LiveSetting,
   unknown
 >;
-
-/** Flags that a managed member sets itself, or that would undo its security. */
-export const RESERVED_FLAGS =
-  /^((peer-)?((client-)?(cert|key)-file|trusted-ca-file|client-cert-auth|auto-tls)|access-key-file|discovery-.*|initial-cluster-(state|token))$/;
-/** Flags that describe one machine or one start. */
-const OWN_FLAGS =
-  /^(name|zone|witness|observe|leader-rank|namespace-port-offset|consensus|initial-cluster|force-new-cluster|give-up-groups|log.*|(peer|client)-.*|(?!backup-).*-(urls|dir|file|bin|user|node-meta))$/;
-/** The own flags that give a member its role, its addresses or the place of its data. Outside a set, they last until a start gives another value. */
-export const REMEMBERED_FLAGS =
-  /^(zone|witness|leader-rank|namespace-port-offset|wal-dir|.*-(urls|bin|user|node-meta))$/;
-/** Members have different working directories, so a path in these must be absolute. */
-const PATH_SETTINGS: Readonly<Record<string, RegExp>> = {
-  'backup-target': /^(\w+:\/\/|$)/,
-  'backup-key-file': /^(cluster\.key|)$/,
-  'audit-log': /^(stdout|stderr|)$/,
-};
 
 const READERS: Partial<Record<FlagKind, (given: GivenValue) => unknown>> = {
   boolean: booleanOf,
@@ -69,10 +64,9 @@ const READERS: Partial<Record<FlagKind, (given: GivenValue) => unknown>> = {
 };
 
 export function settingNames(offered: readonly Capability[]): string[] {
-  const shared = Object.entries<StartFlag>(flagsWith(offered)).filter(
-    ([name, { status }]) => status === 'works' && !RESERVED_FLAGS.test(name) && !OWN_FLAGS.test(name),
-  );
-  return [...Object.keys(LIVE_SETTINGS), ...shared.map(([name]) => name)];
+  const known = flagsWith(offered);
+  const shared = Object.keys(known).filter((name) => scopeOf(known, name) === 'cluster');
+  return [...Object.keys(LIVE_SETTINGS), ...shared];
 }
 
 /** The settings of a new cluster. Without compaction, history would fill the store. */
@@ -85,8 +79,9 @@ export function firstSettings(offered: readonly Capability[]): ClusterSettings {
 export function checkSetting(offered: readonly Capability[], name: string, text: string): void {
   const [known, names] = [flagsWith(offered), settingNames(offered)];
   if (name === 'with') refuse('capabilities are switched with `synod enable` and `synod disable`');
-  if (RESERVED_FLAGS.test(name)) refuse(`a managed cluster takes care of ${name} itself`);
-  if (Object.hasOwn(known, name) && OWN_FLAGS.test(name))
+  const scope = scopeOf(known, name);
+  if (scope === 'reserved') refuse(`a managed cluster takes care of ${name} itself`);
+  if (scope === 'member' || scope === 'remembered')
     refuse(`${name} belongs to one member: start that member with --${name}`);
   if (!names.includes(name)) {
     const close = closestWord(name, names);
@@ -94,11 +89,13 @@ export function checkSetting(offered: readonly Capability[], name: string, text:
       `there is no setting ${JSON.stringify(name)}. ${close === undefined ? 'See `synod start --help`.' : `Did you mean ${close}?`}`,
     );
   }
-  if (PATH_SETTINGS[name]?.test(text) === false && !isAbsolute(text))
-    invalid({ text, origin: name }, 'all members use it, so the path must be absolute');
-  // A member reads some flags only together with others.
-  const flag: StartFlag | undefined = known[name as FlagName];
-  if (flag?.status === 'works' && text !== '') READERS[flag.kind]?.({ text, origin: name });
+  const declared: StartFlag | undefined = known[name as FlagName];
+  if (declared?.status === 'works' && text !== '') {
+    if (declared.isPathUnless?.test(text) === false && !isAbsolute(text))
+      invalid({ text, origin: name }, 'all members use it, so the path must be absolute');
+    // A member reads some flags only together with others.
+    READERS[declared.kind]?.({ text, origin: name });
+  }
   certificateSettings({ [name]: text });
   autopilotSettings({ [name]: text });
 }

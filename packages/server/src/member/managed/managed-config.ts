@@ -13,11 +13,11 @@ import type { MemberConfig } from '../../host/member-config.ts';
 import { lastingPassphrase, lastingSecret } from '../../services/access-keys/lasting-secret.ts';
 import { clientHabits } from '../config/certificate-ports.ts';
 import type { ConfigSources } from '../config/config-sources.ts';
-import { type FlagName, flagNamed, flagsWith } from '../config/flags.ts';
+import { type FlagName, flagNamed, flagsWith, type KnownFlags, scopeOf } from '../config/flags.ts';
 import type { GivenFlags } from '../config/given-flags.ts';
 import { configOfFlags } from '../config/read-config.ts';
 import { Values } from '../config/values.ts';
-import { capabilitiesIn, REMEMBERED_FLAGS, RESERVED_FLAGS } from './cluster-settings.ts';
+import { capabilitiesIn } from './cluster-settings.ts';
 import type { MemberHome, MemberPlace } from './member-home.ts';
 
 /** What the operator gave to one start. */
@@ -44,7 +44,7 @@ export function managedConfig(
 ): MemberConfig {
   const { capabilities } = sources;
   const known = flagsWith(capabilities);
-  const own = withoutTakenBack(givenFlags);
+  const own = withoutTakenBack(known, givenFlags);
   const isWitness = booleanOf(new Values(own).of('witness'));
   const { consensus, observes, zone = '', namespacePortOffset = '0' } = home.record;
   if (own.has('observe') && observes === undefined)
@@ -81,7 +81,7 @@ export function managedConfig(
     if (observes && name === 'update-peer-urls') continue;
     // A set keeps its command line from the founding on, and only warns of another protocol.
     if (name === 'consensus') continue;
-    if (RESERVED_FLAGS.test(name))
+    if (scopeOf(known, name) === 'reserved')
       refuse(
         `${given.origin} conflicts with a managed cluster, which takes care of that itself. Leave it out.`,
       );
@@ -102,8 +102,10 @@ export function managedConfig(
 }
 
 /** An empty value takes a remembered flag back. */
-export function withoutTakenBack(flags: GivenFlags): GivenFlags {
-  return new Map([...flags].filter(([name, { text }]) => text !== '' || !REMEMBERED_FLAGS.test(name)));
+export function withoutTakenBack(known: KnownFlags, flags: GivenFlags): GivenFlags {
+  return new Map(
+    [...flags].filter(([name, { text }]) => text !== '' || scopeOf(known, name) !== 'remembered'),
+  );
 }
 
 /** Checks what the capabilities need on this machine, and installs what they can. Rejects with ConfigFailure. */

@@ -2,43 +2,70 @@
 
 import { isIP } from 'node:net';
 import { refuse } from '../../../base/flags/config-problem.ts';
-import { type FlagReader, type GivenValue, works } from '../../../base/flags/flag-table.ts';
+import { type FlagReader, flag, type GivenValue } from '../../../base/flags/flag-table.ts';
 import { booleanOf, countOf, durationMsOf, listOf } from '../../../base/flags/flag-values.ts';
 import { parseDuration } from '../../../base/go-values/durations.ts';
 import type { DnsConfig } from './consul-dns.ts';
 
 export const DNS_FLAGS = {
-  'listen-dns-urls': works(
-    'list',
-    '',
-    'addresses such as dns://127.0.0.1:8600 to answer DNS on, with the names of healthy services; empty: none',
-  ),
-  'dns-domain': works('string', 'consul', 'the domain of all names that DNS answers'),
-  'dns-alt-domain': works('string', '', 'a second domain with the same names'),
-  'dns-negative-ttl': works(
-    'duration',
-    '0s',
-    'how long clients may remember that a name or record is absent',
-  ),
-  'dns-only-passing': works('boolean', 'false', 'leave out instances with a warning, too'),
-  'dns-enable-truncate': works(
-    'boolean',
-    'false',
-    'mark answers over UDP that lack instances, so that clients ask again over TCP',
-  ),
-  'dns-udp-answer-limit': works(
-    'count',
-    '3',
-    'instances in an answer to a client without EDNS (0: as many as fit)',
-  ),
-  'dns-a-record-limit': works('count', '0', 'addresses of a service in any answer (0: no limit)'),
-  'dns-recursors': works('list', '', 'addresses of DNS servers for all other names; empty: refuse these'),
-  'dns-node-ttl': works('duration', '0s', 'how long clients may keep the addresses of nodes'),
-  'dns-service-ttls': works(
-    'list',
-    '',
-    'how long clients may keep the answers for services, such as web=10s or api-*=5s; others: not at all',
-  ),
+  'listen-dns-urls': flag({
+    kind: 'list',
+    scope: 'remembered',
+    help: 'addresses such as dns://127.0.0.1:8600 to answer DNS on, with the names of healthy services; empty: none',
+  }),
+  'dns-domain': flag({
+    kind: 'string',
+    default: 'consul',
+    scope: 'cluster',
+    help: 'the domain of all names that DNS answers',
+  }),
+  'dns-alt-domain': flag({ kind: 'string', scope: 'cluster', help: 'a second domain with the same names' }),
+  'dns-negative-ttl': flag({
+    kind: 'duration',
+    default: '0s',
+    scope: 'cluster',
+    help: 'how long clients may remember that a name or record is absent',
+  }),
+  'dns-only-passing': flag({
+    kind: 'boolean',
+    default: 'false',
+    scope: 'cluster',
+    help: 'leave out instances with a warning, too',
+  }),
+  'dns-enable-truncate': flag({
+    kind: 'boolean',
+    default: 'false',
+    scope: 'cluster',
+    help: 'mark answers over UDP that lack instances, so that clients ask again over TCP',
+  }),
+  'dns-udp-answer-limit': flag({
+    kind: 'count',
+    default: '3',
+    scope: 'cluster',
+    help: 'instances in an answer to a client without EDNS (0: as many as fit)',
+  }),
+  'dns-a-record-limit': flag({
+    kind: 'count',
+    default: '0',
+    scope: 'cluster',
+    help: 'addresses of a service in any answer (0: no limit)',
+  }),
+  'dns-recursors': flag({
+    kind: 'list',
+    scope: 'cluster',
+    help: 'addresses of DNS servers for all other names; empty: refuse these',
+  }),
+  'dns-node-ttl': flag({
+    kind: 'duration',
+    default: '0s',
+    scope: 'cluster',
+    help: 'how long clients may keep the addresses of nodes',
+  }),
+  'dns-service-ttls': flag({
+    kind: 'list',
+    scope: 'cluster',
+    help: 'how long clients may keep the answers for services, such as web=10s or api-*=5s; others: not at all',
+  }),
 };
 
 type Values = FlagReader<typeof DNS_FLAGS>;
