@@ -91,3 +91,15 @@ test('the message table of each protocol lists exactly its kinds of messages', (
     );
   }
 });
+
+test('each rule number is stated once', () => {
+  const pages = new Map<string, string[]>();
+  for (const { path, text } of sourceFiles('docs/internals/spec/*.md'))
+    for (const [, number] of text.matchAll(/^(?:\| |(?:[-|] )?\*\*)([A-Z]{1,2}\d+)\b/gm))
+      pages.set(number!, [...(pages.get(number!) ?? []), basename(path)]);
+  assert.ok(pages.has('R1') && pages.has('N1') && pages.has('O10'), 'rules in tables, lists and paragraphs');
+  expectNone(
+    [...pages].filter(([, stated]) => stated.length > 1).map(([number, stated]) => `${number}: ${stated}`),
+    'give the new rule a number of its own, or link to the page that states it',
+  );
+});

@@ -75,7 +75,7 @@ class CheckSupervision implements LeaderWork {
     for (const { answer } of this.renewals.splice(0)) answer(undefined);
   }
 
-  /** Answers wait while an expiry of this or an earlier leader may be on its way, so that a report follows it (Q1). */
+  /** Answers wait while an expiry of this or an earlier leader may be on its way, so that a report follows it (CK1). */
   private answerRenewals(): void {
     if (!this.isAnnounced || this.expiring.length > 0) return;
     for (const { node, id, status, answer } of this.renewals.splice(0))
@@ -111,7 +111,7 @@ class CheckSupervision implements LeaderWork {
       });
   }
 
-  /** Nobody ran these checks while their members were silent. The entry precedes the one that revives the nodes (N8). */
+  /** Nobody ran these checks while their members were silent. The entry precedes the one that revives the nodes (AG8). */
   private discardResults(returned: readonly string[]): void {
     if (returned.length === 0) return;
     const { assignment } = this.catalogue;

@@ -4,7 +4,7 @@ import type { CatalogueCheck } from './catalogue-records.ts';
 
 export const UNREACHABLE = 'Agent not live or unreachable';
 
-/** Replaces a result from before the failure of a node, when the node returns (N8). Agents know it by its output. */
+/** Replaces a result from before the failure of a node, when the node returns (AG8). Agents know it by its output. */
 export const UNCHECKED = { status: 'critical', output: 'No result since the node failed' } as const;
 
 /** The check that says whether the member or agent on a node's machine can be reached. */

@@ -1,5 +1,5 @@
 /**
- * No lease or session ends before the time that its holder was promised (C19, L2, T3). A promise counts from before its request
+ * No lease or session ends before the time that its holder was promised (C19, L2, Z3). A promise counts from before its request
  * was sent, and an end from after it was seen. So a slow or paused harness can miss a violation, but cannot invent one.
  */
 import type { Findings } from './findings.ts';

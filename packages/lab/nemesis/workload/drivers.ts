@@ -184,7 +184,7 @@ export class ZooKeeperSession {
     return promisify(this.client.getChildren).call(this.client, path).catch(ignoreRefusal);
   }
 
-  /** Later reads see all that was committed before. The library has no `sync`, and a write has the same effect (T5). */
+  /** Later reads see all that was committed before. The library has no `sync`, and a write has the same effect (Z5). */
   async sync(): Promise<void> {
     while ((await this.set('/sync', '')) === undefined) await this.create('/sync', '');
   }

@@ -218,7 +218,7 @@ test('S3 C3 C20 half a batch, half a transfer and half a lease are rejected', ()
   assert.deepEqual([[A3, B3], [A4]].map(keys), [undefined, 'atomic']);
 });
 
-test('T2 T4 T5 T6 a session sees its own requests in order', () => {
+test('Z2 Z4 Z5 Z6 a session sees its own requests in order', () => {
   const good: Pipeline = { versions: [1, 2, 3], read: { value: 'c', version: 3 }, isWatchLate: false };
   const pipeline = (change: Partial<Pipeline>) =>
     broken((findings) => judgePipeline(findings, 'client', { ...good, ...change }));

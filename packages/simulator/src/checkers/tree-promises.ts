@@ -1,7 +1,7 @@
 /**
- * What the tree promises to its clients: the writes of a session take effect in the order sent (T4), ephemeral znodes exist exactly
- * while their session lives (T3, C19), no answer in a session is older than one before it (T5), and a client hears of a change
- * before it sees it (T6).
+ * What the tree promises to its clients: the writes of a session take effect in the order sent (Z4), ephemeral znodes exist exactly
+ * while their session lives (Z3, C19), no answer in a session is older than one before it (Z5), and a client hears of a change
+ * before it sees it (Z6).
  */
 import type { TreeChange, ZnodeOutcome } from '@synod/coordination/tree/tree-commands.ts';
 import type { ZkSessionId } from '@synod/coordination/tree/znode.ts';
@@ -44,7 +44,7 @@ export class TreePromises implements ReferenceTreeListener {
     if (last === undefined) return;
     this.tally.writes++;
     const isNext = last.attachment === attachment ? number === last.number + 1 : number > last.number;
-    require(isNext, 'T4', () =>
+    require(isNext, 'Z4', () =>
       `write ${number} of session ${session} took effect after ${last.number} (attachments ${attachment} and ${last.attachment})`);
   }
 
@@ -60,7 +60,7 @@ export class TreePromises implements ReferenceTreeListener {
   served(session: ZkSessionId): void {
     const endedMs = this.endedMs.get(session) ?? Number.POSITIVE_INFINITY;
     const lateMs = this.ports.nowMs() - endedMs - this.ports.clockErrorMs();
-    require(lateMs <= 0, 'T3', () =>
+    require(lateMs <= 0, 'Z3', () =>
       `a client was served ${lateMs.toFixed(0)} ms after its session ${session} had ended`);
   }
 
@@ -113,20 +113,20 @@ export class TreeView {
     this.reads++;
     this.answered(zxid);
     if (this.znodes.has(path))
-      require(this.znodes.get(path) === mzxid, 'T6', () =>
+      require(this.znodes.get(path) === mzxid, 'Z6', () =>
         `a client saw ${path} at ${mzxid}, but last heard of it at ${this.znodes.get(path)}`);
     this.znodes.set(path, mzxid);
   }
 
   /** The member answers with the zxid of its state. */
   answered(zxid: number): void {
-    require(zxid >= this.zxid, 'T5', () => `a client that had seen ${this.zxid} got an answer of ${zxid}`);
+    require(zxid >= this.zxid, 'Z5', () => `a client that had seen ${this.zxid} got an answer of ${zxid}`);
     this.zxid = zxid;
   }
 
   wrote(zxid: number): void {
     this.answered(zxid);
-    require(this.toldZxid >= zxid, 'T6', () =>
+    require(this.toldZxid >= zxid, 'Z6', () =>
       `a client got the answer to its change ${zxid}, but last heard of ${this.toldZxid}`);
   }
 }

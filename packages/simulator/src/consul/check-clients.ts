@@ -249,11 +249,11 @@ export class CheckClients {
     const catalogue = machine.state(catalogueModule);
     const answer = describeChecks(catalogue.checksOn(NODE).map(({ facts }) => facts));
     const right = history[catalogue.indexes.checks];
-    require(answer === right, 'Q5', () => `a member has "${answer}", and the log means "${right}"`);
+    require(answer === right, 'CK5', () => `a member has "${answer}", and the log means "${right}"`);
     const index = catalogue.serviceIndex(SERVICE);
-    require(answer === history[index], 'Q7', () => `the service has changed since its index ${index}`);
+    require(answer === history[index], 'CK7', () => `the service has changed since its index ${index}`);
     for (const [id, { endedAt }] of sessions)
-      require(endedAt > index || !machine.state(sessionsModule).has(id), 'Q8', () =>
+      require(endedAt > index || !machine.state(sessionsModule).has(id), 'CK8', () =>
         `session ${id} outlives its check`);
     return { index, answer };
   }

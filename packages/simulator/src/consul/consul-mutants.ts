@@ -45,29 +45,29 @@ const alwaysAnswers =
   };
 
 export const CONSUL_MUTANTS: readonly ConsulMutant[] = [
-  { name: 'ttl-counts-half', of: 'Q1', what: 'a TTL counts half', inCatalogue: withTimes({ ttlMs: 1_000 }) },
+  { name: 'ttl-counts-half', of: 'CK1', what: 'a TTL counts half', inCatalogue: withTimes({ ttlMs: 1_000 }) },
   {
     name: 'expired-check-only-renewed',
-    of: 'Q1',
+    of: 'CK1',
     what: 'a word for an expired check only restarts its clock',
     inLeader: alwaysAnswers('renewed'),
   },
-  { name: 'ttl-never-ends', of: 'Q2', what: 'a TTL never ends', inCatalogue: withTimes({ ttlMs: 0 }) },
+  { name: 'ttl-never-ends', of: 'CK2', what: 'a TTL never ends', inCatalogue: withTimes({ ttlMs: 0 }) },
   {
     name: 'service-removed-early',
-    of: 'Q3',
+    of: 'CK3',
     what: 'a critical service is removed early',
     inCatalogue: withTimes({ deregisterAfterMs: 1_000 }),
   },
   {
     name: 'service-never-removed',
-    of: 'Q3',
+    of: 'CK3',
     what: 'a critical service is never removed',
     inCatalogue: withTimes({ deregisterAfterMs: 0 }),
   },
   {
     name: 'checks-stay-with-the-silent',
-    of: 'Q4',
+    of: 'CK4',
     what: 'checks stay with a silent member',
     inCatalogue: (catalogue) => {
       catalogue.runners = () => (check) => check.run?.home;
@@ -75,7 +75,7 @@ export const CONSUL_MUTANTS: readonly ConsulMutant[] = [
   },
   {
     name: 'older-assignment-counts',
-    of: 'Q5',
+    of: 'CK5',
     what: 'results of an older assignment count',
     inCatalogue: withCommands((command) =>
       command.kind === 'report' ? { ...command, assignment: 0 } : command,
@@ -83,13 +83,13 @@ export const CONSUL_MUTANTS: readonly ConsulMutant[] = [
   },
   {
     name: 'every-report-logged',
-    of: 'Q6',
+    of: 'CK6',
     what: 'every word enters the log',
     inLeader: alwaysAnswers('reportNeeded'),
   },
   {
     name: 'service-change-wakes-nobody',
-    of: 'Q7',
+    of: 'CK7',
     what: 'a change of a service wakes no reader',
     inCatalogue: ({ waiters }) => {
       waiters.changed = () => {};
@@ -97,7 +97,7 @@ export const CONSUL_MUTANTS: readonly ConsulMutant[] = [
   },
   {
     name: 'service-index-without-checks',
-    of: 'Q7',
+    of: 'CK7',
     what: 'the index of a service ignores its checks',
     inCatalogue: (catalogue) => {
       catalogue.serviceIndex = () => catalogue.indexes.services;
@@ -115,7 +115,7 @@ export const CONSUL_MUTANTS: readonly ConsulMutant[] = [
   },
   {
     name: 'session-outlives-its-check',
-    of: 'Q8',
+    of: 'CK8',
     what: 'a session outlives its critical check',
     inCatalogue: (catalogue) => Object.assign(catalogue, { sessions: { endOfCheck: () => [] } }),
   },

@@ -77,7 +77,7 @@ export class ReferenceCatalogue {
   acknowledged(id: string, sent: Moment): void {
     this.renewed.set(id, sent);
     const check = this.checks.get(id);
-    if (check?.output === EXPIRED) this.requirePassed(check.run!.ttlMs, sent, 'Q1');
+    if (check?.output === EXPIRED) this.requirePassed(check.run!.ttlMs, sent, 'CK1');
   }
 
   apply(command: CatalogueCommand): { readonly kind: string; readonly index: number } {
@@ -181,7 +181,7 @@ export class ReferenceCatalogue {
   private expire(checks: readonly CheckAtIndex[]): void {
     for (const check of this.unchanged(checks)) {
       const sent = this.renewed.get(check.id);
-      if (sent !== undefined) this.requirePassed(check.run!.ttlMs, sent, 'Q1');
+      if (sent !== undefined) this.requirePassed(check.run!.ttlMs, sent, 'CK1');
       this.set({ ...check, status: 'critical', output: EXPIRED });
       this.tally.expiries++;
     }
@@ -189,7 +189,7 @@ export class ReferenceCatalogue {
 
   private reap(checks: readonly CheckAtIndex[]): void {
     for (const { id, run, criticalSince } of this.unchanged(checks)) {
-      this.requirePassed(run!.deregisterAfterMs, criticalSince ?? this.now(), 'Q3');
+      this.requirePassed(run!.deregisterAfterMs, criticalSince ?? this.now(), 'CK3');
       this.checks.delete(id);
       this.renewed.delete(id);
       this.hasChanged = true;

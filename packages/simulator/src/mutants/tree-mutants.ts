@@ -27,7 +27,7 @@ const inside = (life: CoordinationMember): MemberInside['sessionWork'] =>
 export const TREE_MUTANTS: readonly Mutant[] = [
   {
     name: 'two-entries-in-flight',
-    of: 'T4',
+    of: 'Z4',
     what: 'a connection proposes a write before it has the result of the last one',
     life: ({ service }) => {
       const open = service.openOrderedRequests.bind(service);
@@ -56,7 +56,7 @@ export const TREE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'attached-without-the-log',
-    of: 'T5',
+    of: 'Z5',
     what: 'a member takes a session over from what it knows, although it may be behind',
     life: ({ service, machine }) => {
       const connect = service.connectSession.bind(service);
@@ -75,7 +75,7 @@ export const TREE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'told-one-change-later',
-    of: 'T6',
+    of: 'Z6',
     what: 'a change is told with the next one',
     machine: (machine) => {
       const tree = machine.state(treeModule);
@@ -91,7 +91,7 @@ export const TREE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'ephemeral-left-behind',
-    of: 'T3',
+    of: 'Z3',
     what: 'the end of a session leaves one of its znodes',
     machine: (machine) => {
       const tree = machine.state(treeModule) as unknown as TreeInside;
@@ -112,7 +112,7 @@ export const TREE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'session-never-given-up',
-    of: 'T3',
+    of: 'Z3',
     what: 'a member without a leader serves its sessions for ever',
     life: (life) => {
       inside(life).attended.isServed = () => true;

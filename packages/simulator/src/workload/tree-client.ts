@@ -139,7 +139,7 @@ export class TreeClient {
       }
       if (!isNew) this.moves++;
       this.disconnect();
-      // T5 holds within a session. The connection that has just ended may have seen more, in an earlier one.
+      // Z5 holds within a session. The connection that has just ended may have seen more, in an earlier one.
       if (isNew) this.zxid = 0;
       current = this.open(member, life, session, connected);
       this.connection = current;
@@ -168,7 +168,7 @@ export class TreeClient {
       view.told(change);
       if (change.kind !== 'sessionEnded') return;
       const [left] = tree.ephemeralsOf(change.session, '');
-      require(left === undefined, 'T3', () => `${left} outlives its session ${change.session}`);
+      require(left === undefined, 'Z3', () => `${left} outlives its session ${change.session}`);
     });
     return {
       member,
@@ -218,7 +218,7 @@ export class TreeClient {
         const isThere = typeof found === 'object';
         view.read(path, isThere ? found.mzxid : undefined, tree.zxid);
         if (isThere && found.ephemeralOwner !== NO_SESSION)
-          require(tree.session(found.ephemeralOwner) !== undefined, 'T3', () =>
+          require(tree.session(found.ephemeralOwner) !== undefined, 'Z3', () =>
             `${path} is there, but its session ${found.ephemeralOwner} is not`);
       },
       { complete: () => {} },

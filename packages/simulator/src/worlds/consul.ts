@@ -97,20 +97,20 @@ function run(parts: Parts, seed: number): void {
   world.advance(REST_MS);
   const { clientReports } = reference;
   world.advance(3_000);
-  require(reference.clientReports === clientReports, 'Q6', () => 'words without news enter the log');
+  require(reference.clientReports === clientReports, 'CK6', () => 'words without news enter the log');
   const sessions = world.settledLeader().machine.state(sessionsModule);
   for (const [id, { endedAt }] of reference.sessions)
-    require(Number.isFinite(endedAt) || sessions.has(id), 'Q8', () =>
+    require(Number.isFinite(endedAt) || sessions.has(id), 'CK8', () =>
       `session ${id} ended with a healthy check`);
   clients.habit = 'silent';
   isolateMember(parts, seed % world.members.length);
   for (const id of TTL_CHECKS) {
     const status = reference.checks.get(id)?.status;
-    require(status === undefined, status === 'critical' ? 'Q3' : 'Q2', () =>
+    require(status === undefined, status === 'critical' ? 'CK3' : 'CK2', () =>
       `the silent ${id} stays ${status}`);
   }
   for (const { answer } of clients.readers)
-    require(answer === reference.history.at(-1), 'Q7', () => `a blocking read still waits with "${answer}"`);
+    require(answer === reference.history.at(-1), 'CK7', () => `a blocking read still waits with "${answer}"`);
 }
 
 /** The member finds its target dead while it is cut off, and comes back with that result. */
@@ -122,7 +122,7 @@ function isolateMember({ world, reference, clients }: Parts, place: number): voi
   clients.finding = (member) => (member.place === place ? 'critical' : 'warning');
   world.advance(SILENT_AFTER_MS + REST_MS);
   const status = reference.checks.get(world.members[place]!.id)?.status;
-  require(status === 'warning', 'Q4', () => `the check of a silent member stays ${status}`);
+  require(status === 'warning', 'CK4', () => `the check of a silent member stays ${status}`);
   world.network.heal();
   clients.finding = () => 'warning';
   world.advance(REST_MS);

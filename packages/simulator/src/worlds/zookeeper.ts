@@ -56,7 +56,7 @@ function run(world: World, tree: SimulatedTree): void {
 
 /** Every member has the tree that the log implies, and all sessions and their znodes are gone. */
 function checkEnd(world: World, { znodes, sessions }: ReferenceTree): void {
-  require(sessions.size === 0, 'T6', () => 'a session without a client does not end');
+  require(sessions.size === 0, 'Z6', () => 'a session without a client does not end');
   for (const { place, life } of world.members) {
     const tree = life!.machine.state(treeModule);
     const has = (isRight: boolean, what: string): void =>

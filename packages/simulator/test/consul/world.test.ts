@@ -3,7 +3,7 @@ import { testWorld } from '../world-tests.ts';
 
 testWorld({
   name: 'consul',
-  rules: 'Q1 to Q8',
+  rules: 'CK1 to CK8',
   cases: ['expiries', 'removals', 'voidReports', 'endedSessions', 'freedLocks', 'deregistrations'],
   shortSeeds: [1],
   longSeeds: 12,

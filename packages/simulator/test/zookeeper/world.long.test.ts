@@ -8,7 +8,7 @@ import { settle } from '../world-tests.ts';
 searchLong();
 await import('./world.test.ts');
 
-test('T5 a new session may begin behind what its client saw in an earlier one', async () => {
+test('Z5 a new session may begin behind what its client saw in an earlier one', async () => {
   const { failure } = await runWorld({ name: 'zookeeper', settle }, 900_007, { protocol: paxosUnderTest });
   assert.equal(failure, undefined);
 });

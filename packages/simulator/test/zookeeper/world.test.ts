@@ -3,7 +3,7 @@ import { testWorld } from '../world-tests.ts';
 
 testWorld({
   name: 'zookeeper',
-  rules: 'T3 T4 T5 T6 C19',
+  rules: 'Z3 Z4 Z5 Z6 C19',
   cases: ['writes', 'expiries', 'moves', 'reads'],
   shortSeeds: [1],
   longSeeds: 12,

@@ -217,7 +217,7 @@ test('a catalogue that nobody uses gets no commands', () => {
 
 const PASSING = { node: 'n1', id: 'ttl', status: 'passing' } as const;
 
-test('Q1 no word is answered while an expiry with an unknown outcome may still take effect', () => {
+test('CK1 no word is answered while an expiry with an unknown outcome may still take effect', () => {
   const world = withTtl(1_000);
   world.nowMs += 1_000;
   world.losesResults = true;
@@ -228,7 +228,7 @@ test('Q1 no word is answered while an expiry with an unknown outcome may still t
   assert.deepEqual(told, { answer: 'reportNeeded' });
 });
 
-test('Q1 neither the old nor the new leader renews a check whose expiry is on its way', () => {
+test('CK1 neither the old nor the new leader renews a check whose expiry is on its way', () => {
   const world = withTtl(1_000);
   world.nowMs += 1_000;
   world.tick();
@@ -247,7 +247,7 @@ test('a check that is registered again gets its whole TTL', () => {
   assert.equal(world.statusOf('ttl'), 'passing');
 });
 
-test('Q3 a critical check of a node stays, and the node of a client goes with its last service', () => {
+test('CK3 a critical check of a node stays, and the node of a client goes with its last service', () => {
   const world = withTtl(600_000);
   const facts = {
     status: 'critical',
@@ -299,7 +299,7 @@ function liveAndDie(disturb: (world: SupervisionWorld) => void, version = AGENTS
   return world;
 }
 
-test('N1, N2: an agent lives without entries and through a new leader; a silent one fails once, and goes after three days', () => {
+test('AG1, AG2: an agent lives without entries and through a new leader; a silent one fails once, and goes after three days', () => {
   const world = liveAndDie(() => {});
   world.kinds.length = 0;
   world.advance(120_000);
@@ -318,13 +318,13 @@ for (const [what, step, bug] of [
     /a dead host loses/,
   ],
 ] as const)
-  test(`N3: the liveness of an agent survives ${what}`, () => {
+  test(`AG3: the liveness of an agent survives ${what}`, () => {
     const disturb = (world: SupervisionWorld): void => void world.subject.change(step);
     liveAndDie(disturb);
     assert.throws(() => liveAndDie(disturb, AGENTS_SINCE - 1), bug);
   });
 
-test('N3: the node of a client without an agent stays as long as its session', () => {
+test('AG3: the node of a client without an agent stays as long as its session', () => {
   const { world, hasSession } = withHost('ip-1', reachability('ip-1', true));
   world.subject.change({ kind: 'releaseNode', node: 'ip-1' }, setNode('ip-external'));
   world.advance(60_000);
@@ -337,7 +337,7 @@ test('N3: the node of a client without an agent stays as long as its session', (
   );
 });
 
-test('N8 a member that returns needs new results of the checks that only it can run, and keeps their services', () => {
+test('AG8 a member that returns needs new results of the checks that only it can run, and keeps their services', () => {
   const world = new SupervisionWorld();
   const check = (id: string, isMovable: boolean) =>
     setCheck('n1', id, {

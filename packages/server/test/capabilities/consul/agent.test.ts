@@ -61,7 +61,7 @@ test(
 );
 
 test(
-  'N4: an agent has the rights of its node, and a request with a token those of the token',
+  'AG4: an agent has the rights of its node, and a request with a token those of the token',
   LIMIT,
   async (t) => {
     const { api, secret } = await newHost(t, 'b');
@@ -112,7 +112,7 @@ test(
   },
 );
 
-test('N5: a name has one owner, and a replaced or revoked agent ends', LIMIT, async (t) => {
+test('AG5: a name has one owner, and a replaced or revoked agent ends', LIMIT, async (t) => {
   const { agent, secret, start } = await newHost(t, 'c', '', 300);
   await asRoot('PUT /v1/catalog/register', { Node: 'printer', Address: '192.0.2.9' });
   await assert.rejects(enrol('m2'), /name of a member/);
@@ -165,7 +165,7 @@ test(
 );
 
 test(
-  'N6: registrations survive a restart, and are put back when the cluster has lost them',
+  'AG6: registrations survive a restart, and are put back when the cluster has lost them',
   LIMIT,
   async (t) => {
     const first = await newHost(t, 'f');
@@ -192,7 +192,7 @@ test(
   },
 );
 
-test('N8: a node that returns after a failure needs new results of its checks', LIMIT, async (t) => {
+test('AG8: a node that returns after a failure needs new results of its checks', LIMIT, async (t) => {
   const web = await new Relay().listen();
   t.after(() => web.close());
   const checks = [
@@ -252,7 +252,7 @@ test('overridden tags stay, and a service that was critical for too long stays a
 });
 
 test(
-  'N7: when its member falls silent, reads and connections move on, and a write is not repeated',
+  'AG7: when its member falls silent, reads and connections move on, and a write is not repeated',
   LIMIT,
   async (t) => {
     const { api, agent } = await newHost(t, 'h', '', 500);

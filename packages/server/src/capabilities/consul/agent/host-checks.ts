@@ -45,7 +45,7 @@ export class HostChecks {
     for (const [id, definition] of wanted) if (!this.running.has(id)) this.begin(id, definition);
   }
 
-  /** Takes the catalogue's checks. Restarts each check whose result the catalogue has discarded, because this agent's result may be stale too (N8). */
+  /** Takes the catalogue's checks. Restarts each check whose result the catalogue has discarded, because this agent's result may be stale too (AG8). */
   learn(checks: readonly CatalogueCheck[]): void {
     for (const { id, output } of checks) {
       const own = this.running.get(id);

@@ -41,7 +41,7 @@ export function stepsToClaim(catalogue: Catalogue, node: CatalogueNode): readonl
   ];
 }
 
-/** A service may have died with its host (N8). Members have kept the aliases up to date. */
+/** A service may have died with its host (AG8). Members have kept the aliases up to date. */
 function stepsToDiscardResults(catalogue: Catalogue, node: string): readonly CatalogueStep[] {
   return catalogue
     .checksOn(node)
