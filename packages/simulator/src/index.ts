@@ -28,5 +28,6 @@ export type { Scenario, Settle, Tally, WorldKind } from './run/world-kind.ts';
 export * from './side-by-side/account.ts';
 export * from './workload/simulated-locks.ts';
 export * from './workload/simulated-tree.ts';
+export { filteredTrace, type TraceFilter } from './world/trace.ts';
 export * from './world/world-shape.ts';
 export * from './worlds.ts';

@@ -111,24 +111,18 @@ export class PeerCalls {
 
   /** @throws MalformedBytes if the bytes are not a question or an answer */
   receive(from: MemberId, bytes: Uint8Array): void {
-    const reader = new ByteReader(bytes);
-    const version = reader.u8();
-    if (version !== FORMAT_VERSION) throw new MalformedBytes(`a call of version ${version}`);
-    const direction = reader.u8();
-    const number = reader.varint();
-    const method = reader.u8();
-    const payload = reader.raw(reader.remaining);
-    if (direction === ANSWER) {
+    const { isAnswer, number, method, payload } = decodeCall(bytes);
+    if (isAnswer) {
       // Only the member that was asked may answer.
       if (this.waiting.get(number)?.to === from) this.settle(number, { kind: 'answered', payload });
-    } else if (direction === QUESTION) {
+    } else {
       const handler = this.handlers.get(method);
       handler?.(
         payload,
         (answer) => this.options.send(from, encodeCall(ANSWER, number, method, answer)),
         from,
       );
-    } else throw new MalformedBytes(`a call in direction ${direction}`);
+    }
   }
 
   tick(): void {
@@ -171,4 +165,18 @@ function encodeCall(direction: number, number: number, method: number, payload: 
   writer.u8(method);
   writer.raw(payload);
   return writer.finish();
+}
+
+/** The number is 0 for a question that gets no answer. @throws MalformedBytes */
+export function decodeCall(bytes: Uint8Array) {
+  const reader = new ByteReader(bytes);
+  const version = reader.u8();
+  if (version !== FORMAT_VERSION) throw new MalformedBytes(`a call of version ${version}`);
+  const direction = reader.u8();
+  const number = reader.varint();
+  const method = reader.u8();
+  const payload = reader.raw(reader.remaining);
+  if (direction !== QUESTION && direction !== ANSWER)
+    throw new MalformedBytes(`a call in direction ${direction}`);
+  return { isAnswer: direction === ANSWER, number, method, payload };
 }

@@ -213,6 +213,7 @@ const SIM_HELP_END = `
 Examples:
   synod sim --seeds 1..2000              many runs, each with its own faults
   synod sim --seed 42 --trace            a single run, event by event
+  synod sim --seed 42 --trace-members m1 --trace-time 10..12
   synod sim --protocol both --seeds 1..2000 --jobs 2
   synod sim --world all --protocol both  the world of each capability, and that of locks
   synod sim --faults crash,cut --timing asynchronous --minutes 10
@@ -245,7 +246,10 @@ function addSim(program: Command): void {
     .option('--compare [tables]', 'measure both protocols: all tables, or only these')
     .option('--jobs <n>', 'number of processors to use (default: 1)')
     .option('--connectivity', 'try every partial partition, and report how soon commits resume')
-    .option('--trace', 'print every event')
+    .option('--trace', 'print every event, with the messages decoded')
+    .option('--trace-members <list>', 'trace only these members, as in m0,m2')
+    .option('--trace-groups <list>', 'trace only these groups: 0, or their names')
+    .option('--trace-time <from..until>', 'trace only these simulated seconds, as in 12.5..14 or 60..')
     .option('--json', 'print one line of JSON per run, and one with the totals')
     .addHelpText('after', SIM_HELP_END)
     .action(async (words: SimOptions) => {

@@ -5,8 +5,10 @@
 import type {
   ConsensusCore,
   Effect,
+  Epoch,
   Input,
   MemberId,
+  MessageCodec,
   PeerMessage,
   ProtocolName,
   RecoveredLog,
@@ -25,6 +27,9 @@ export interface SimulatedCoreOptions {
 export interface ProtocolUnderTest {
   readonly name: ProtocolName;
   createCore(options: SimulatedCoreOptions): ConsensusCore;
+  createCodec(): MessageCodec;
+  /** A term or a ballot, as a trace shows it. */
+  epochName(epoch: Epoch): string;
   createChecker(options: Pick<SimulatedCoreOptions, 'hasTightLimits'>): ProtocolChecker;
 }
 

@@ -1,4 +1,5 @@
 /** A production core of Raft or Multi-Paxos, with a disk, unsynced writes, the messages that wait for them, and a state machine. */
+
 import {
   allMembers,
   assert,
@@ -19,10 +20,9 @@ import {
   type Ticket,
 } from '@synod/consensus';
 import { SeededRandom } from '../random/seeded-random.ts';
+import { describeMembership, describeMessage } from '../world/describe-message.ts';
 import {
   type CoreProtocol,
-  describeMembership,
-  describeMessage,
   type ExploredDisk,
   IDS,
   PAXOS_EXPLORED,
@@ -248,9 +248,10 @@ export class CoreMember implements ExploredMember {
   private takeSnapshot(): SnapshotMeta {
     const meta = this.core.snapshotMeta(this.core.state.appliedIndex);
     const change = this.machine.slice(0, meta.index).findLast((value) => value.startsWith('voters'));
-    const inForce = change?.replace(/ of term.*/, '') ?? describeMembership(this.disk.snapshot.membership);
+    const inForce =
+      change?.replace(/ of term.*/, '') ?? describeMembership(this.protocol, this.disk.snapshot.membership);
     assert(
-      describeMembership(meta.membership) === inForce,
+      describeMembership(this.protocol, meta.membership) === inForce,
       'R17: a snapshot has the membership of its index',
     );
     return meta;

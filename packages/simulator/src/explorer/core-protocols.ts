@@ -2,7 +2,6 @@
 import {
   assert,
   type ConsensusCore,
-  decodeMembership,
   type Entry,
   type Epoch,
   type Input,
@@ -21,14 +20,16 @@ import { isChanging } from '@synod/consensus/paxos/leader.ts';
 import type { PaxosMessage } from '@synod/consensus/paxos/messages.ts';
 import { campaign as openBallot } from '@synod/consensus/paxos/proposer.ts';
 import { decodeHardState as decodePromise } from '@synod/consensus/paxos/state.ts';
-import { ballotAbove, ballotTag, NO_BALLOT, roundOf } from '@synod/consensus/paxos/transitions.ts';
+import { ballotTag, roundOf } from '@synod/consensus/paxos/transitions.ts';
 import { campaign } from '@synod/consensus/raft/election.ts';
 import * as raftInvariants from '@synod/consensus/raft/invariants.ts';
 import type { RaftMessage } from '@synod/consensus/raft/messages.ts';
 import { decodeHardState as decodeVote } from '@synod/consensus/raft/state.ts';
+import { ballotName } from '../checkers/paxos/paxos-under-test.ts';
 import { quorumSizes } from '../checkers/paxos/run-record.ts';
 import { checkChangeAllowed, noteMembershipChange } from '../checkers/raft/memberships.ts';
-import { type CountedQuorum, type ExplorerScenario, type MemberClaim, namesOf } from './model.ts';
+import { describeContent, type Wording } from '../world/describe-message.ts';
+import type { CountedQuorum, ExplorerScenario, MemberClaim } from './model.ts';
 
 /** What a crash leaves. */
 export interface ExploredDisk {
@@ -40,7 +41,7 @@ export interface ExploredDisk {
   entries: (Entry | undefined)[];
 }
 
-export interface CoreProtocol<Core extends ConsensusCore = RaftCore | PaxosCore> {
+export interface CoreProtocol<Core extends ConsensusCore = RaftCore | PaxosCore> extends Wording {
   readonly epochWord: string;
   create(options: CoreOptions, scenario: ExplorerScenario, life: number): Core;
   /** Does what the core does when it has waited long enough for a leader. */
@@ -53,7 +54,6 @@ export interface CoreProtocol<Core extends ConsensusCore = RaftCore | PaxosCore>
   checkSent(core: Core, to: MemberId, message: PeerMessage, disk: ExploredDisk): void;
   chosenOnDisk(disk: ExploredDisk): number;
   roundOf(epoch: Epoch): number;
-  epochName(epoch: Epoch): string;
   /** Entries with equal values are the same to the state machine. */
   valueOf(entry: Entry): string;
 }
@@ -62,7 +62,13 @@ export const IDS = [1, 2, 3, 4, 5].map((number) => memberId(String(number).padSt
 
 export const placeOf = (id: MemberId): number => IDS.indexOf(id);
 
+const NAMES: Omit<Wording, 'epochName'> = {
+  memberName: (id) => `m${placeOf(id)}`,
+  commandName: (payload) => String.fromCharCode(...payload),
+};
+
 export const RAFT_EXPLORED: CoreProtocol<RaftCore> = {
+  ...NAMES,
   epochWord: 'term',
   create: (options, { hasPreVote, limits = {} }) =>
     new RaftCore({ ...options, limits, preVote: hasPreVote === true }),
@@ -120,12 +126,12 @@ export const RAFT_EXPLORED: CoreProtocol<RaftCore> = {
   roundOf: Number,
   epochName: String,
   // Each command is proposed once. Other entries need their term to differ.
-  valueOf: (entry) => contentOf(entry) + (entry.kind === 'command' ? '' : ` of term ${entry.epoch}`),
+  valueOf: (entry) =>
+    describeContent(RAFT_EXPLORED, entry) + (entry.kind === 'command' ? '' : ` of term ${entry.epoch}`),
 };
 
 /** In this incarnation, the ballots of one round rise from m0 to m4. That makes transcripts easier to follow. */
 const FIRST_INCARNATION = 150;
-const ROUND_SPAN = ballotAbove(NO_BALLOT, 0);
 /** By tag: the owner's digit, with a prime for each restart. */
 const OWNERS = new Map(
   IDS.flatMap((id, place) =>
@@ -134,6 +140,7 @@ const OWNERS = new Map(
 );
 
 export const PAXOS_EXPLORED: CoreProtocol<PaxosCore> = {
+  ...NAMES,
   epochWord: 'ballot',
   create: (options, { limits = {} }, life) =>
     new PaxosCore({ ...options, limits, incarnation: FIRST_INCARNATION + life }),
@@ -162,7 +169,12 @@ export const PAXOS_EXPLORED: CoreProtocol<PaxosCore> = {
       const claims: MemberClaim[] = [];
       for (const entry of committedAbove(core, before.commitIndex)) {
         const { index } = entry;
-        claims.push({ kind: 'commits', index, value: contentOf(entry), quorums: [quorumAbove(index - 1)] });
+        claims.push({
+          kind: 'commits',
+          index,
+          value: describeContent(PAXOS_EXPLORED, entry),
+          quorums: [quorumAbove(index - 1)],
+        });
         if (entry.kind === 'membership') claims.push({ kind: 'inherits', index, quorum: quorumAbove(index) });
       }
       const { index } = state.memberships.latest;
@@ -186,44 +198,9 @@ export const PAXOS_EXPLORED: CoreProtocol<PaxosCore> = {
   chosenOnDisk: ({ hardState, snapshot }) =>
     Math.max(snapshot.index, hardState === undefined ? 0 : decodePromise(hardState).chosenUpTo),
   roundOf,
-  epochName: (ballot) => `${roundOf(ballot)}.${OWNERS.get(ballot % ROUND_SPAN) ?? ballot % ROUND_SPAN}`,
-  valueOf: contentOf,
+  epochName: (ballot) => ballotName(ballot, OWNERS),
+  valueOf: (entry) => describeContent(PAXOS_EXPLORED, entry),
 };
-
-/** Names every field, so different messages have different texts. */
-export function describeMessage(protocol: CoreProtocol, { kind, ...fields }: PeerMessage): string {
-  const describeFields = (object: object): string =>
-    Object.entries(object)
-      .filter(([, value]) => value !== undefined && value.length !== 0)
-      .map(([name, value]) => `${name} ${describe(name, value)}`)
-      .join(', ');
-  const describe = (name: string, value: unknown): string => {
-    if (Array.isArray(value)) return `[${value.map((item) => describe(name, item)).join(', ')}]`;
-    if (name === 'membership') return describeMembership(value as Membership);
-    if (name === 'entries') {
-      const entry = value as Entry;
-      return `${entry.index}@${protocol.epochName(entry.epoch)} ${contentOf(entry)}`;
-    }
-    if (typeof value === 'object') return `(${describeFields(value!)})`;
-    return /ballot|promised|epoch/.test(name) ? protocol.epochName(value as Epoch) : String(value);
-  };
-  return `${kind}: ${describeFields(fields)}`;
-}
-
-function contentOf({ kind, payload }: Entry): string {
-  if (kind === 'membership') return describeMembership(decodeMembership(payload));
-  return kind === 'noop' ? 'no-op' : String.fromCharCode(...payload);
-}
-
-export function describeMembership({ voters, outgoingVoters, learners, learnersNext }: Membership): string {
-  const part = (title: string, ids: readonly MemberId[]): string =>
-    ids.length === 0 ? '' : `${title} (${namesOf(ids.map(placeOf))})`;
-  return (
-    part('voters', voters) +
-    part(', old voters', outgoingVoters) +
-    part(' learners', [...learners, ...learnersNext])
-  );
-}
 
 /** Without those that came in a snapshot. */
 function committedAbove(core: RaftCore | PaxosCore, from: number): Entry[] {

@@ -125,7 +125,7 @@ export interface Fault {
   readonly isOfObservers?: boolean;
 }
 
-/** Describes the fault in one line. The text is part of the trace hash. */
+/** Describes the fault in one line. */
 export function describeFault({ number, atMs, action, isOfObservers }: Fault): string {
   const { kind, ...facts } = action;
   const words = Object.entries(facts).map(([name, value]) => `${name} ${describeValue(value)}`);

@@ -1,6 +1,7 @@
 /** Handles the events that a simulated member reports. An event that no world can cause is a broken rule. */
-import { unreachable } from '@synod/consensus';
+import { type Epoch, type ReplicaEvent, unreachable } from '@synod/consensus';
 import type { CorruptionEvent, MemberEvent } from '@synod/coordination';
+import type { ProtocolUnderTest } from '../checkers/protocol-under-test.ts';
 import { RuleBroken } from '../model/rule-broken.ts';
 
 export interface MemberEventListener {
@@ -43,6 +44,13 @@ export function handleMemberEvent(member: string, event: MemberEvent, listener: 
     default:
       unreachable(event);
   }
+}
+
+export function describeRole(
+  { role, epoch, leader }: Extract<ReplicaEvent, { kind: 'roleChanged' }>,
+  protocol: ProtocolUnderTest,
+): string {
+  return `is ${role}: epoch ${protocol.epochName(epoch as Epoch)}, leader ${leader ?? 'unknown'}`;
 }
 
 /** Worlds do not corrupt stores, so a difference is a bug of the check or of the state machine. */

@@ -43,9 +43,9 @@ import type { EventQueue } from '../world/event-queue.ts';
 import type { Network } from '../world/network.ts';
 import { SimulatedClock } from '../world/simulated-clock.ts';
 import { SimulatedDisk } from '../world/simulated-disk.ts';
-import type { Trace } from '../world/trace.ts';
+import { GROUP_ZERO_NAME, type Trace, type TraceSubject } from '../world/trace.ts';
 import type { WorldShape } from '../world/world-shape.ts';
-import { handleMemberEvent } from './member-events.ts';
+import { describeRole, handleMemberEvent } from './member-events.ts';
 import type { Mutant } from './mutant.ts';
 
 /** Everything that the members of a world share. */
@@ -175,7 +175,7 @@ export class SimulatedMember {
     this.lifeNumber++;
     this.starts++;
     this.state = 'opening';
-    around.trace.note(`m${this.place} starts`);
+    this.note('starts');
     const outputs = new ConnectedOutputs();
     const { shape } = around;
     const machine = createMachine({
@@ -192,7 +192,7 @@ export class SimulatedMember {
   /** Ends the process. With `power`, cuts the power too; each unsynced sector survives with that probability. */
   end(power: { readonly survival: number } | undefined): void {
     if (this.state === 'down' || this.state === 'broken') return;
-    this.around.trace.note(`m${this.place} ${power === undefined ? 'is killed' : 'loses power'}`);
+    this.note(power === undefined ? 'is killed' : 'loses power');
     this.endLife();
     if (power === undefined) this.disk.endProcess();
     else this.disk.cutPower(power.survival);
@@ -329,7 +329,7 @@ export class SimulatedMember {
     const { shape, network, mutant } = around;
     if (!result.ok) {
       const { kind } = result.error;
-      this.around.trace.note(`m${this.place} does not start: ${kind}`);
+      this.note(`does not start: ${kind}`);
       const isExpected = kind === 'disk' ? this.mayStop : this.isDamaged;
       if (!isExpected)
         throw new RuleBroken('C4', `m${this.place} refuses to start: ${JSON.stringify(result.error)}`);
@@ -365,7 +365,7 @@ export class SimulatedMember {
       paces: shape.paces,
       observe: (event) =>
         handleMemberEvent(`m${this.place}`, event, {
-          note: (text) => around.trace.note(text),
+          note: (text) => around.trace.note(text, this.inGroup(GROUP_ZERO_NAME)),
           compared: () => this.comparisons++,
         }),
     });
@@ -428,20 +428,29 @@ export class SimulatedMember {
     });
   }
 
+  /** Adds an event of the whole member to the trace. The text follows its name. */
+  note(text: string): void {
+    this.around.trace.note(`m${this.place} ${text}`, { members: [this.place] });
+  }
+
+  inGroup(group: string): TraceSubject {
+    return { members: [this.place], group };
+  }
+
   protected newBackend(): MemoryBackend {
     return new MemoryBackend((job) => this.later(5, job), this.around.shape.commitRowsMax);
   }
 
   protected observe(event: ReplicaEvent): void {
-    const { trace, onlooker } = this.around;
+    const { trace, onlooker, protocol } = this.around;
     onlooker?.reported(this.place, event);
     switch (event.kind) {
       case 'roleChanged':
-        trace.note(`m${this.place} ${event.role} ${event.epoch} ${event.leader ?? '-'}`);
+        trace.note(`m${this.place} ${describeRole(event, protocol)}`, this.inGroup(GROUP_ZERO_NAME));
         this.life?.roleChanged();
         return;
       case 'fatal':
-        trace.note(`m${this.place} stops: ${event.reason}`);
+        this.note(`stops: ${event.reason}`);
         if (!this.mayStop) throw new RuleBroken('S10', `m${this.place} stops by itself: ${event.reason}`);
         this.endLife();
         this.disk.endProcess();
@@ -451,7 +460,8 @@ export class SimulatedMember {
       case 'synced':
         return;
       default:
-        if (trace.hasListener) trace.say(`m${this.place} ${JSON.stringify(event)}`);
+        if (trace.hasListener)
+          trace.say(`m${this.place} ${JSON.stringify(event)}`, this.inGroup(GROUP_ZERO_NAME));
     }
   }
 }

@@ -2,7 +2,11 @@
 import { assert } from '@synod/consensus';
 import type { MemberQuestions, Question } from '@synod/coordination/control/questions.ts';
 import { isWorldFailure } from '../model/rule-broken.ts';
+import { GROUP_ZERO_NAME } from '../world/trace.ts';
 import type { SimulatedMember } from './simulated-member.ts';
+
+/** A trace shows so much of a question or an answer. */
+const SHOWN_LENGTH_MAX = 300;
 
 export interface QuestionParts {
   readonly member: SimulatedMember;
@@ -40,12 +44,12 @@ export class SimulatedQuestions implements MemberQuestions {
       const reply = (fields: object): void => {
         const answer = JSON.stringify(fields);
         other.open.delete(hangUp);
-        other.send(this, answer, () => resolve(answer));
+        other.send(this, `answers ${name}`, answer, () => resolve(answer));
       };
       const hangUp = (): void => reply({ error: 'the member hung up' });
       other.open.add(hangUp);
       this.parts.member.later(timeoutMs, () => resolve(JSON.stringify({ error: 'no answer in time' })));
-      this.send(other, question, () =>
+      this.send(other, `asks ${name}`, question, () =>
         other.parts.watch(other.answer(name, JSON.parse(question)[0]).then(reply)),
       );
     });
@@ -60,8 +64,17 @@ export class SimulatedQuestions implements MemberQuestions {
     for (const hangUp of this.open) hangUp();
   }
 
-  private send(to: SimulatedQuestions, text: string, arrive: () => void): void {
+  private send(to: SimulatedQuestions, title: string, text: string, arrive: () => void): void {
     const [{ member }, { member: receiver }] = [this.parts, to.parts];
+    const { trace } = member.around;
+    if (trace.hasListener) {
+      const shown = text.length > SHOWN_LENGTH_MAX ? `${text.slice(0, SHOWN_LENGTH_MAX)}…` : text;
+      const members = [member.place, receiver.place];
+      trace.say(`m${member.place} → m${receiver.place} ${title}: ${shown}`, {
+        members,
+        group: GROUP_ZERO_NAME,
+      });
+    }
     const deliver = (): void => receiver.run(() => to.isEnded || arrive());
     if (to === this) member.around.queue.after(0, deliver);
     else member.around.network.carryStream(member.place, receiver.place, text.length, deliver);

@@ -74,7 +74,7 @@ export class ClusterLedger {
       this.groups.set(name, new GroupLedger({ record, placement, checker, directory }));
       tally[placement === undefined ? 'unplaced' : 'founded']++;
     } else if (placement !== undefined && placement.edition !== group.placement?.edition) {
-      this.world.trace.note(`${name} is placed: ${JSON.stringify(placement)}`);
+      this.world.trace.note(`${name} is placed: ${JSON.stringify(placement)}`, { group: name });
       if (move !== undefined) {
         this.awaited.set(name, move.awaited);
         tally[(group.placement?.stage ?? 'settled') === 'settled' ? 'moves' : 'replaced']++;

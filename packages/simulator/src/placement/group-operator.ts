@@ -116,7 +116,7 @@ export class GroupOperator {
     if (!canSpare || victim.state !== 'up') return;
     world.administrator.lose(victim.place, 'wipe');
     if (!victim.isDamaged) return;
-    world.trace.note(`m${victim.place} is destroyed`);
+    victim.note('is destroyed');
     this.tally.destroyed++;
   }
 
@@ -124,7 +124,7 @@ export class GroupOperator {
   private deafen(host = this.parts.random.pick(this.parts.hosts), group = 0): void {
     const { world, random } = this.parts;
     const untilMs = Math.min(world.queue.nowMs + random.skewed(100, DEAF_MS_MAX), world.shape.faultsMs);
-    world.trace.note(`m${host.place} hears nothing of group ${group} until ${untilMs.toFixed(0)}`);
+    host.note(`hears nothing of group ${group} until ${untilMs.toFixed(0)}`);
     host.deafUntilMs.set(group, untilMs);
   }
 

@@ -68,7 +68,7 @@ export class HostingMember extends SimulatedMember {
     this.hosted = hosted;
     this.random = new SeededRandom(this.seed, `control of ${this.place}`);
     const write: ControlLog['info'] = (message, facts) => {
-      this.around.trace.note(`m${this.place} ${message} ${facts === undefined ? '' : JSON.stringify(facts)}`);
+      this.note(`${message} ${facts === undefined ? '' : JSON.stringify(facts)}`);
       hosted().logged(this, message);
     };
     this.log = { info: write, warn: write, error: write };

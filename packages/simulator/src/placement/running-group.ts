@@ -34,7 +34,7 @@ import type { ControlLog, ControlPorts } from '@synod/coordination/control/ports
 import type { ProtocolChecker } from '../checkers/protocol-under-test.ts';
 import { HashedMachine, type StateHashCheck } from '../checkers/state-hash-check.ts';
 import { WatchedCore } from '../checkers/watched-core.ts';
-import { handleMemberEvent } from '../members/member-events.ts';
+import { describeRole, handleMemberEvent } from '../members/member-events.ts';
 import type { SimulatedMember } from '../members/simulated-member.ts';
 import type { CommandLog } from '../model/command-log.ts';
 import { RuleBroken, require } from '../model/rule-broken.ts';
@@ -178,6 +178,7 @@ export class RunningGroup {
       stopping = done;
     };
     this.number = groupNumber(number);
+    around.trace.groupNames.set(number, name);
     openReplica(
       {
         ...journalOptions,
@@ -265,7 +266,7 @@ export class RunningGroup {
       opened,
     } = this.parts;
     const { machine, backend, transport, agreedTransport } = this;
-    const note = (text: string): void => host.around.trace.note(text);
+    const note = (text: string): void => host.around.trace.note(text, host.inGroup(this.parts.name));
     store.isStateAwaited = false;
     const member = new CoordinationMember({
       ...settings,
@@ -304,11 +305,11 @@ export class RunningGroup {
   }
 
   private observe(event: ReplicaEvent): void {
-    const { host } = this.parts;
-    const { trace } = host.around;
+    const { host, name } = this.parts;
+    const { trace, protocol } = host.around;
     if (this.isClosed) return;
     if (event.kind === 'roleChanged') {
-      trace.note(`${this.title} ${event.role} ${event.epoch} ${event.leader ?? '-'}`);
+      trace.note(`${this.title} ${describeRole(event, protocol)}`, host.inGroup(name));
       this.member?.roleChanged();
     } else if (event.kind === 'stateRegained')
       host.later(0, () => {
@@ -320,7 +321,7 @@ export class RunningGroup {
     else if (event.kind === 'malformedMessage')
       throw new RuleBroken('S10', `${this.title} cannot read a message: ${event.detail}`);
     else if (event.kind !== 'synced' && trace.hasListener)
-      trace.say(`${this.title} ${JSON.stringify(event)}`);
+      trace.say(`${this.title} ${JSON.stringify(event)}`, host.inGroup(name));
   }
 
   private fail(reason: string): void {

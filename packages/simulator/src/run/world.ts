@@ -2,6 +2,7 @@
  * The world of one seed: members that run the production code, clients, and faults. After the faults everything heals, and the
  * world must make progress. The first broken rule ends it.
  */
+import type { MemberId } from '@synod/consensus';
 import { memberId } from '@synod/consensus';
 import {
   ALL_AFTER,
@@ -41,6 +42,7 @@ import { Network } from '../world/network.ts';
 import { Trace, type TraceListener } from '../world/trace.ts';
 import { drawShape, type TimingModel, type WorldShape } from '../world/world-shape.ts';
 import { whoLags, whyNotConverged } from './convergence.ts';
+import { frameDescriber } from './describe-frame.ts';
 
 export interface WorldOptions {
   readonly seed: number;
@@ -143,7 +145,7 @@ export class World {
     this.mix = drawMix(new SeededRandom(seed, 'mix'));
     const drawn = this.drawFaults();
     this.faults = keep === undefined ? drawn : drawn.filter(({ number }) => keep.includes(number));
-    this.trace = new Trace(() => queue.nowMs, options.listener);
+    this.trace = new Trace(() => queue.nowMs, options.listener && this.namingMembers(options.listener));
     this.network = new Network(queue, seed, this.trace);
     this.network.startPings();
     this.leaseTimes = new LeaseTimes({
@@ -154,6 +156,7 @@ export class World {
     });
     const listedFounders = options.isListed || this.changesMembersByList() ? this.listedFounders() : [];
     const stateModules = options.isCurrent === false ? withModules(modules) : withCurrentModules(modules);
+    if (this.trace.hasListener) this.network.describe = frameDescriber(protocol, stateModules);
     this.reference = new ReferenceMachine(
       (id, expired) => this.leaseTimes.ended(id, expired),
       listedFounders,
@@ -263,6 +266,15 @@ export class World {
       clientUrls: [],
       isLearner: false,
     }));
+  }
+
+  /** Replaces the ids of members by the names that the rest of the trace uses. */
+  private namingMembers(listener: TraceListener): TraceListener {
+    const nameOf = (id: string): string => {
+      const place = this.network.placeOf(id as MemberId);
+      return place === undefined ? id : `m${place}`;
+    };
+    return (atMs, text, subject) => listener(atMs, text.replace(/\b[\da-f]{16}\b/g, nameOf), subject);
   }
 
   private makeParts(listedFounders: readonly MemberFacts[], modules: StateModules): WorldParts {

@@ -29,7 +29,7 @@ import type { ReferenceKeyspace } from '../model/reference-keyspace.ts';
 import { require } from '../model/rule-broken.ts';
 import type { SeededRandom } from '../random/seeded-random.ts';
 import type { EventQueue } from '../world/event-queue.ts';
-import type { Trace } from '../world/trace.ts';
+import { GROUP_ZERO_NAME, type Trace } from '../world/trace.ts';
 import { CommandMaker } from './commands.ts';
 import { drawKind, type Mix, type OperationKind } from './mix.ts';
 import { Registers } from './registers.ts';
@@ -188,7 +188,8 @@ export class Client {
       if (result.kind === 'serviceFailure' || isResultLost(result)) ended(undefined);
       else {
         trace.count(number, sequence, 1);
-        if (trace.hasListener) trace.say(`client ${number} ${command.kind} answered`);
+        if (trace.hasListener)
+          trace.say(`client ${number} ${command.kind} answered`, member.inGroup(GROUP_ZERO_NAME));
         const origin = { member: member.id, incarnation: life.life, sequence };
         this.sawRevision(operations.answered(origin, floor, [result]));
         ended(result);
@@ -217,7 +218,8 @@ export class Client {
         // The answer comes in the turn in which the state was read.
         const { appliedIndex } = machine;
         trace.count(number, appliedIndex, 0);
-        if (trace.hasListener) trace.say(`client ${number} read at ${appliedIndex}`);
+        if (trace.hasListener)
+          trace.say(`client ${number} read at ${appliedIndex}`, member.inGroup(GROUP_ZERO_NAME));
         operations.read(query, result, appliedIndex, linearizable ? floor : undefined);
         this.sawState(result);
         ended(result.kind === 'range' ? result : undefined);
@@ -290,7 +292,8 @@ export class Client {
     const complete = (answer: LeaseAnswer): void => {
       if (this.current !== current) return;
       trace.count(number, answer.kind.length, 0);
-      if (trace.hasListener) trace.say(`client ${number} lease ${id} ${answer.kind}`);
+      if (trace.hasListener)
+        trace.say(`client ${number} lease ${id} ${answer.kind}`, member.inGroup(GROUP_ZERO_NAME));
       if (answer.kind === 'leaseRenewed') leaseTimes.renewed(id, answer.ttlSeconds, sent);
       else if (answer.kind === 'leaseTimeToLive') leaseTimes.reported(id, answer);
       else if (answer.kind === 'failure') {

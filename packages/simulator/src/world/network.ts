@@ -54,6 +54,8 @@ export interface SentPacket extends Pick<Packet, 'lane' | 'bytes'> {
   readonly arrivalMs: number | undefined;
 }
 
+export type DescribeFrame = (lane: Lane, bytes: Uint8Array, isToObserver: boolean) => string;
+
 /** A member, as the network sees it. */
 export interface NetworkEnd {
   readonly id: MemberId;
@@ -96,6 +98,8 @@ export class Network {
   allArrivedMs = 0;
   /** Sees every message, in order to show it. Must change nothing. */
   tap: ((packet: SentPacket) => void) | undefined;
+  /** Defined if the trace has a listener. */
+  describe: DescribeFrame | undefined;
   private readonly queue: EventQueue;
   private readonly random: SeededRandom;
   private readonly pingRandom: SeededRandom;
@@ -317,12 +321,15 @@ export class Network {
     const connection = link.connection(kind);
     if (this.isObstructed(from, kind, bytes.length)) this.jam(from, place, connection);
     this.trace.count(from * 16 + place, LANE_NUMBER[lane], bytes.length);
-    if (this.trace.hasListener)
-      this.trace.say(
-        `m${from} → m${place} ${lane} ${bytes.length} bytes${group === GROUP_ZERO ? '' : ` in group ${group}`}`,
-      );
     const isStuck = this.queue.nowMs < connection.stuckUntilMs;
-    if (isStuck || this.loses(link, random) || connection.queuedBytes > QUEUED_BYTES_MAX) {
+    const isLost = isStuck || this.loses(link, random) || connection.queuedBytes > QUEUED_BYTES_MAX;
+    if (this.describe !== undefined) {
+      const name = this.trace.groupNames.get(group) ?? String(group);
+      const route = `m${from} → m${place}${group === GROUP_ZERO ? '' : ` in ${name}`}${isLost ? ' (lost)' : ''}`;
+      const text = this.describe(lane, bytes, this.ends[place]!.isObserver === true);
+      this.trace.say(`${route} ${text}`, { members: [from, place], group: name });
+    }
+    if (isLost) {
       this.lost++;
       this.tap?.({ from, to: place, lane, bytes, arrivalMs: undefined });
       return;

@@ -1,12 +1,31 @@
 /**
  * Hashes everything that happens in a world. Two runs with the same hash did the same things in the same order. A listener also
- * gets the events as text.
+ * gets the events as text, which is no part of the hash.
  */
-import { hashText } from '../random/seeded-random.ts';
 
-export type TraceListener = (atMs: number, text: string) => void;
+/** Whom an event concerns. A fault or a step of the operator concerns everybody, and has neither field. */
+export interface TraceSubject {
+  /** Their places. */
+  readonly members?: readonly number[];
+  /** Its name, or GROUP_ZERO_NAME. */
+  readonly group?: string;
+}
+
+export const GROUP_ZERO_NAME = '0';
+
+export type TraceListener = (atMs: number, text: string, subject: TraceSubject) => void;
+
+/** An event must match every field that is defined. */
+export interface TraceFilter {
+  readonly members?: readonly number[] | undefined;
+  readonly groups?: readonly string[] | undefined;
+  readonly fromMs?: number | undefined;
+  readonly untilMs?: number | undefined;
+}
 
 export class Trace {
+  /** By number. Only a listener needs them. */
+  readonly groupNames = new Map([[0, GROUP_ZERO_NAME]]);
   private first = 0x811c9dc5;
   private second = 0x1b873593;
   private readonly nowMs: () => number;
@@ -29,16 +48,16 @@ export class Trace {
     this.mix(c);
   }
 
-  /** Passes a text to the listener without hashing it. */
-  say(text: string): void {
-    this.listener?.(this.nowMs(), text);
+  /** Passes a text to the listener without hashing anything. */
+  say(text: string, subject: TraceSubject = {}): void {
+    this.listener?.(this.nowMs(), text, subject);
   }
 
-  /** Hashes a rare event by its text and passes the text to the listener. Changing such a text changes the trace hashes. */
-  note(text: string): void {
-    this.mix(hashText(text));
+  /** Hashes a rare event by its time and its members, and passes the text to the listener. */
+  note(text: string, subject: TraceSubject = {}): void {
     this.mix(Math.round(this.nowMs() * 1000) | 0);
-    if (this.listener !== undefined) this.listener(this.nowMs(), text);
+    for (const place of subject.members ?? []) this.mix(place);
+    this.say(text, subject);
   }
 
   /** 16 hex digits. */
@@ -50,6 +69,16 @@ export class Trace {
     this.first = Math.imul(this.first ^ value, 0x01000193) ^ (this.first >>> 15);
     this.second = (Math.imul(this.second, 0x9e3779b1) + (value ^ this.first)) | 0;
   }
+}
+
+export function filteredTrace(filter: TraceFilter, listener: TraceListener): TraceListener {
+  const { members, groups, fromMs = 0, untilMs = Number.POSITIVE_INFINITY } = filter;
+  return (atMs, text, subject) => {
+    if (atMs < fromMs || atMs > untilMs) return;
+    if (members && subject.members && !subject.members.some((place) => members.includes(place))) return;
+    if (groups && subject.group !== undefined && !groups.includes(subject.group)) return;
+    listener(atMs, text, subject);
+  };
 }
 
 function hex(value: number): string {

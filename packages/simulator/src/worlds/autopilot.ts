@@ -113,6 +113,6 @@ function destroyOne({ world, random }: PilotParts, { voters, spares }: Reference
   });
   if (!isWhole || spares.size === 0) return;
   const victim = random.pick(listed);
-  world.trace.note(`m${victim.place} is destroyed`);
+  victim.note('is destroyed');
   victim.wipe();
 }

@@ -12,7 +12,7 @@ import {
 } from '@synod/simulator';
 import { EXIT_FAILED, EXIT_OK, EXIT_USAGE } from '../../terminal/process/exit-codes.ts';
 import { ProgressLine } from '../../terminal/process/progress-line.ts';
-import { readSimOptions, SimOptionProblem, type SimOptions } from './options.ts';
+import { readSimOptions, SimOptionProblem, type SimOptions, traceOf } from './options.ts';
 
 interface Graphs {
   readonly title: string;
@@ -37,7 +37,6 @@ const UNSUPPORTED = [
   'mutants',
   'compare',
   'jobs',
-  'trace',
 ] as const;
 const LATE_SHOWN_MAX = 10;
 
@@ -71,7 +70,7 @@ export function simConnectivity(options: SimOptions): number {
 
 /** @throws SimOptionProblem */
 export function readConnectivityOptions(options: SimOptions): ConnectivityPlan {
-  const given = UNSUPPORTED.find((option) => options[option] !== undefined);
+  const given = UNSUPPORTED.find((option) => options[option] !== undefined) ?? (traceOf(options) && 'trace');
   if (given !== undefined || options.faults !== 'swarm')
     throw new SimOptionProblem(
       `--connectivity plays scenarios of its own: leave --${given ?? 'faults'} away. It takes --protocol, --members, --seed and --json`,

@@ -9,6 +9,7 @@ import {
   paxosUnderTest,
   raftUnderTest,
   type TimingModel,
+  type TraceFilter,
   WORLD_MEMBERS_MAX,
   WORLD_NAMES,
   WORLD_OBSERVERS_MAX,
@@ -36,6 +37,9 @@ export interface SimOptions {
   readonly jobs?: string;
   readonly connectivity?: boolean;
   readonly trace?: boolean;
+  readonly traceMembers?: string;
+  readonly traceGroups?: string;
+  readonly traceTime?: string;
   readonly json?: boolean;
 }
 
@@ -60,7 +64,8 @@ export interface SimPlan {
   readonly tables: readonly string[];
   /** Number of threads. */
   readonly jobs: number;
-  readonly trace: boolean;
+  /** Undefined: no trace is printed. */
+  readonly trace: TraceFilter | undefined;
   readonly json: boolean;
 }
 
@@ -139,7 +144,7 @@ export function readSimOptions(options: SimOptions): SimPlan {
     allMutants: options.mutants === true,
     tables: tablesOf(options.compare),
     jobs: options.jobs === undefined ? 1 : whole('--jobs', options.jobs, 1, JOBS_MAX),
-    trace: options.trace === true,
+    trace: traceOf(options),
     json: options.json === true,
   };
   checkTogether(options, plan);
@@ -148,8 +153,8 @@ export function readSimOptions(options: SimOptions): SimPlan {
 }
 
 /** Rejects options that exclude each other. */
-function checkTogether(options: SimOptions, { firstSeed, lastSeed, jobs }: SimPlan): void {
-  const { protocol, members, seed, seeds, minutes, keep, timing, mutant, mutants, trace } = options;
+function checkTogether(options: SimOptions, { firstSeed, lastSeed, jobs, trace }: SimPlan): void {
+  const { protocol, members, seed, seeds, minutes, keep, timing, mutant, mutants } = options;
   const worlds = [options.world, members, seed, seeds, minutes, keep, timing, mutant, mutants, trace];
   if (options.compare !== undefined && (protocol !== 'raft' || worlds.some((value) => value !== undefined)))
     throw new SimOptionProblem(
@@ -161,7 +166,7 @@ function checkTogether(options: SimOptions, { firstSeed, lastSeed, jobs }: SimPl
     throw new SimOptionProblem('--mutant and --mutants exclude each other: plant one bug, or each in turn');
   if (options.keep !== undefined && firstSeed !== lastSeed)
     throw new SimOptionProblem('--keep numbers the faults of one schedule: give its seed with --seed');
-  if (options.trace === true && (options.mutants === true || jobs > 1))
+  if (trace !== undefined && (options.mutants === true || jobs > 1))
     throw new SimOptionProblem('--trace prints one world after the other: it excludes --mutants and --jobs');
 }
 
@@ -236,6 +241,36 @@ function faultsOf(text: string, kinds: readonly FaultKind[]): readonly FaultKind
   if (text === 'none') return [];
   const known = new Map(kinds.map((kind) => [kind as string, kind]));
   return text.split(',').map((word) => oneOf('--faults', word.trim(), known, ['swarm', 'none']));
+}
+
+/** Each filter implies --trace. @throws SimOptionProblem */
+export function traceOf({
+  trace,
+  traceMembers,
+  traceGroups,
+  traceTime,
+}: SimOptions): TraceFilter | undefined {
+  if (trace !== true && (traceMembers ?? traceGroups ?? traceTime) === undefined) return undefined;
+  const members = traceMembers?.split(',').map((word) => {
+    const [, place] = /^m?(\d+)$/.exec(word.trim()) ?? [];
+    if (place === undefined)
+      throw new SimOptionProblem(`--trace-members is a list of members, as in m0,m2, not ${traceMembers}`);
+    return Number(place);
+  });
+  return {
+    members,
+    groups: traceGroups?.split(',').map((word) => word.trim()),
+    ...spanOf(traceTime ?? '..'),
+  };
+}
+
+function spanOf(text: string): { fromMs: number; untilMs: number } {
+  const span = /^(\d+(?:\.\d+)?)?\.\.(\d+(?:\.\d+)?)?$/.exec(text);
+  const [fromMs, untilMs] = [1000 * Number(span?.[1] ?? 0), 1000 * Number(span?.[2] ?? 'Infinity')];
+  if (span !== null && fromMs <= untilMs) return { fromMs, untilMs };
+  throw new SimOptionProblem(
+    `--trace-time is FROM..UNTIL in seconds with the smaller first, as in 12.5..14 or 60.., not ${text}`,
+  );
 }
 
 function keepOf(text: string): readonly number[] {

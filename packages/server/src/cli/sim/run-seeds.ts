@@ -34,7 +34,7 @@ async function runSeedsOf(
 ): Promise<number> {
   const startedMs = performance.now();
   const totals = new TotalsByProtocol(plan.protocols.map(({ name }) => name));
-  const progress = new ProgressLine({ quiet: plan.trace });
+  const progress = new ProgressLine({ quiet: plan.trace !== undefined });
   let failing: SideBySideReport | undefined;
   let compared = 0;
   const isOver = (): boolean =>

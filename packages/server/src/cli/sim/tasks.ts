@@ -4,6 +4,7 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import {
+  filteredTrace,
   MEASUREMENTS,
   paxosUnderTest,
   type RunOptions,
@@ -43,11 +44,9 @@ export interface Hunt {
 /** The options of every world of a plan. */
 function worldOptions(plan: SimPlan): Omit<RunOptions, 'protocol'> {
   const { members, observers, timing, faults, keep, mutant } = plan;
-  const listener = plan.trace
-    ? (atMs: number, text: string): void => {
-        process.stdout.write(`${(atMs / 1000).toFixed(6)} ${text}\n`);
-      }
-    : undefined;
+  const listener =
+    plan.trace &&
+    filteredTrace(plan.trace, (atMs, text) => process.stdout.write(`${(atMs / 1000).toFixed(6)} ${text}\n`));
   return { members, observers, timing, faults, keep, mutant, listener };
 }
 

@@ -43,6 +43,10 @@ test('an error about a wrong option says what was expected', () => {
       /--compare does not know latncy\. Did you mean latency\? It knows: commits, /,
     ],
     [{ compare: true, seed: '3' }, /--compare measures both protocols in worlds of its own/],
+    [{ traceMembers: 'm0,leader' }, /--trace-members is a list of members/],
+    [{ traceTime: '5' }, /--trace-time is FROM..UNTIL/],
+    [{ traceTime: '5..4.5' }, /with the smaller first/],
+    [{ traceGroups: '0', mutants: true }, /--trace prints one world after the other/],
     [{ trace: true, jobs: '2' }, /--trace prints one world after the other/],
     [{ protocol: 'paxos', mutant: 'vote-before-durable' }, /is a bug of raft: give --protocol raft or both/],
   ];
@@ -71,9 +75,18 @@ test('a seed gives the same trace hash again, and a planted bug prints the comma
   const failing = synod('sim', '--seeds', '1..9', '--mutant', 'lease-leaves-a-key');
   assert.equal(failing.status, 1);
   assert.match(failing.stdout, /npm run sim -- --protocol raft --seed \d+ --mutant lease-leaves-a-key\n/);
+  assert.match(failing.stdout, /To read its last events, add --trace-time \d+\.\. /);
   const wrong = synod('sim', '--faults', 'crsh');
   assert.equal(wrong.status, 2);
   assert.match(wrong.stderr, /Did you mean crash\?/);
+});
+
+test('a filter prints the trace of its members and its time', () => {
+  const { stdout } = synod(
+    ...'sim --seed 1 --members 3 --faults none --trace-members m1 --trace-time 1..2'.split(' '),
+  );
+  assert.match(stdout, /^1\.\d+ m1 → m\d heartbeat: term 1, /m);
+  assert.doesNotMatch(stdout, /m[02] → m[02]|^([02-9]|\d\d)\.\d{6} /m);
 });
 
 test('--json prints one line for each world and one for the totals', () => {

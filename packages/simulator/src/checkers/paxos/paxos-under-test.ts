@@ -1,4 +1,5 @@
 /** Plugs Multi-Paxos into the simulator: makes its core and its checker. */
+import type { Epoch } from '@synod/consensus';
 import {
   type ConsensusCore,
   createPaxosCore,
@@ -7,6 +8,8 @@ import {
   type PaxosLimits,
   type RecoveredLog,
 } from '@synod/consensus';
+import { createPaxosCodec } from '@synod/consensus/paxos/codec.ts';
+import { ballotAbove, NO_BALLOT, roundOf } from '@synod/consensus/paxos/transitions.ts';
 import { RuleBroken } from '../../model/rule-broken.ts';
 import type { CoreWatcher, ProtocolChecker, ProtocolUnderTest } from '../protocol-under-test.ts';
 import { AcceptorRecord } from './acceptor-record.ts';
@@ -43,6 +46,8 @@ export const paxosUnderTest: ProtocolUnderTest = {
       initialElectionTicks: 1,
       limits: limitsOf(hasTightLimits),
     }),
+  createCodec: createPaxosCodec,
+  epochName: ballotName,
   createChecker: ({ hasTightLimits }) => new PaxosChecker(limitsOf(hasTightLimits)),
 };
 
@@ -93,4 +98,10 @@ class PaxosChecker implements ProtocolChecker {
           return `${inflightMessages} messages of ${inflightBytes} bytes are in flight from ${core.id} to ${id}`;
     return undefined;
   }
+}
+
+/** The round, a dot, and the tag of the ballot's owner, or its name in `owners`. */
+export function ballotName(ballot: Epoch, owners?: ReadonlyMap<number, string>): string {
+  const tag = ballot % ballotAbove(NO_BALLOT, 0);
+  return `${roundOf(ballot)}.${owners?.get(tag) ?? tag}`;
 }

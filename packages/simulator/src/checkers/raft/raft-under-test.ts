@@ -1,4 +1,5 @@
 /** Plugs Raft into the simulator: makes its core and its checker, and passes every step and message to the checks. */
+
 import {
   type ConsensusCore,
   createRaftCore,
@@ -9,6 +10,7 @@ import {
   RaftCore,
   type RecoveredLog,
 } from '@synod/consensus';
+import { createRaftCodec } from '@synod/consensus/raft/codec.ts';
 import {
   assertFullInvariants,
   assertStep,
@@ -51,6 +53,8 @@ export const raftUnderTest: ProtocolUnderTest = {
       random: options.random,
       initialElectionTicks: 1,
     }),
+  createCodec: createRaftCodec,
+  epochName: String,
   createChecker: () => new RaftChecker(),
 };
 
