@@ -3,7 +3,6 @@
  * Runs with the same seed are identical. Time passes only by `tick`.
  */
 import assert from 'node:assert/strict';
-import { latin1Encode } from '../../src/bytes/reader.ts';
 import type { ProtocolName } from '../../src/core/core.ts';
 import type { Lane, ReplicaEvent } from '../../src/core/ports.ts';
 import { MemoryDisk } from '../../src/journal/memory-disk.ts';
@@ -21,7 +20,7 @@ import {
   type MemberId,
   memberId,
 } from '../../src/vocabulary/numbers.ts';
-import { ToyMachine } from './toy-machine.ts';
+import { bytesOf, ToyMachine } from './toy-machine.ts';
 
 export const ELECTION_TIMEOUT_TICKS = 10;
 export const TICK_MS = 100;
@@ -175,7 +174,7 @@ export class Cluster {
 
   start(member: Member): void {
     const result = this.open(member);
-    assert(result.ok, `opened: ${JSON.stringify(result)}`);
+    if (!result.ok) assert.fail(`not opened: ${JSON.stringify(result)}`);
     member.replica = result.replica;
     member.proposals = new Proposals({
       replica: result.replica,
@@ -281,7 +280,7 @@ export class Cluster {
   propose(member: Member, body: string): { failure?: ProposalFailure; position?: number } {
     const outcome: { failure?: ProposalFailure; position?: number } = {};
     assert(member.proposals !== undefined, 'the member is up');
-    member.proposals.propose(latin1Encode(body), (failure, position) => {
+    member.proposals.propose(bytesOf(body), (failure, position) => {
       if (failure !== undefined) outcome.failure = failure;
       if (position !== undefined) outcome.position = position;
     });

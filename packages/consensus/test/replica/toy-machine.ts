@@ -2,7 +2,7 @@
  * A minimal state machine: the list of all applied bodies, each origin once. `afterCrash` returns it without what was
  * not persisted.
  */
-import { ByteReader, latin1Decode, latin1Encode } from '../../src/bytes/reader.ts';
+import { ByteReader } from '../../src/bytes/reader.ts';
 import { ByteWriter } from '../../src/bytes/writer.ts';
 import type {
   ImageStreams,
@@ -29,6 +29,11 @@ interface ToyState {
 }
 
 const EMPTY: ToyState = { index: NO_INDEX, bodies: [], origins: new Set() };
+
+/** Node converts the megabytes of a large state many times faster than the package does. */
+export const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'latin1'));
+const textOf = (bytes: Uint8Array): string =>
+  Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 
 /** The room of a disk without a limit. */
 export const AMPLE_ROOM = new DiskRoom({ disk: {}, machine: {} }, { growthBytes: 0 });
@@ -99,7 +104,7 @@ export class ToyMachine implements StateMachine {
     const name = `${member}/${incarnation}/${sequence}`;
     if (this.origins.has(name)) return;
     this.origins.add(name);
-    this.bodiesApplied.push(latin1Decode(body));
+    this.bodiesApplied.push(textOf(body));
     this.options.result?.({ member, incarnation, sequence }, this.bodiesApplied.length);
   }
 
@@ -119,7 +124,7 @@ export class ToyMachine implements StateMachine {
     const taken = this.snapshot();
     const writer = new ByteWriter();
     writer.varint(taken.bodies.length);
-    for (const body of taken.bodies) writer.latin1(body);
+    for (const body of taken.bodies) writer.bytes(bytesOf(body));
     writer.varint(taken.origins.size);
     for (const origin of taken.origins) writer.latin1(origin);
     const bytes = writer.finish();
@@ -185,11 +190,11 @@ export class ToyMachine implements StateMachine {
     const pieces: string[] = [];
     return {
       write: (piece) => {
-        pieces.push(latin1Decode(piece));
+        pieces.push(textOf(piece));
       },
       finish: (done) => {
-        const reader = new ByteReader(latin1Encode(pieces.join('')));
-        this.bodiesApplied = Array.from({ length: reader.varint() }, () => reader.latin1());
+        const reader = new ByteReader(bytesOf(pieces.join('')));
+        this.bodiesApplied = Array.from({ length: reader.varint() }, () => textOf(reader.bytes()));
         const origins = Array.from({ length: reader.varint() }, () => reader.latin1());
         this.origins.clear();
         for (const origin of origins) this.origins.add(origin);
