@@ -45,6 +45,26 @@ test('RC2 Raft keeps an older entry that a lost leader has committed, and does n
   assert.equal(RAFT_SURVIVORS.best([raft(3, [1, 3]), raft(4, [1, 2])]).isCertain, false);
 });
 
+test('RC2 Raft is certain of the freshest copy if no survivor has seen a later term', () => {
+  assert.deepEqual(RAFT_SURVIVORS.best([raft(2, [1, 1, 1]), raft(2, [1, 2])]), { at: 1, isCertain: true });
+});
+
+test("RC2 a position names only the first entry of each of Raft's terms", () => {
+  assert.deepEqual(
+    raft(2, [1, 1, 1, 2, 2]).epochStarts.map(({ index }) => index),
+    [0, 1, 4],
+  );
+});
+
+test('R2 a log that begins anew keeps its term and vote, unless it begins in a later term', () => {
+  const hardStateAt = (hardState: Uint8Array | undefined, term: number) =>
+    RAFT_SURVIVORS.hardStateAt({ hardState, snapshot, entries: [] }, { ...snapshot, epoch: epoch(term) });
+  const voted = raftState({ term: epoch(5), vote: A });
+  const later = raftState({ term: epoch(6), vote: undefined });
+  assert.deepEqual([hardStateAt(voted, 4), hardStateAt(voted, 5)], [voted, voted]);
+  assert.deepEqual([hardStateAt(voted, 6), hardStateAt(undefined, 6)], [later, later]);
+});
+
 test('RC2 Multi-Paxos takes the longest chosen prefix, and in each later slot the highest ballot', () => {
   const [longer, chosen] = [paxos(7, 1, [1, 1, 7, 1, 1]), paxos(5, 2, [1, 5, 5, 5])];
   assert.equal(
@@ -68,4 +88,20 @@ test('RC2 Multi-Paxos takes the longest chosen prefix, and in each later slot th
       [6, 8, 'membership'],
     ],
   );
+});
+
+test('RC2 Multi-Paxos goes on above every ballot, also that of a value which was learned and never promised', () => {
+  const log = paxos(5, 0, [9]);
+  assert.equal(PAXOS_SURVIVORS.position(log, undefined).epoch, 9);
+  const forced = PAXOS_SURVIVORS.forced(log, A, { epoch: 0, entries: [] });
+  assert.partialDeepStrictEqual(forced, [{ kind: 'entry', entry: { epoch: 10 } }]);
+});
+
+test('P4 a log that begins anew keeps its promise, unless it begins at a higher ballot', () => {
+  const hardStateAt = (hardState: Uint8Array | undefined, ballot: number) =>
+    PAXOS_SURVIVORS.hardStateAt({ hardState, snapshot, entries: [] }, { ...snapshot, epoch: epoch(ballot) });
+  const promised = paxos(5, 0, []).hardState;
+  const higher = paxosState({ promised: epoch(6), owner: undefined, chosenUpTo: logIndex(0) });
+  assert.deepEqual([hardStateAt(promised, 4), hardStateAt(promised, 5)], [promised, promised]);
+  assert.deepEqual([hardStateAt(promised, 6), hardStateAt(undefined, 6)], [higher, higher]);
 });

@@ -164,7 +164,6 @@ class JournalOpening {
   }
 
   private succeed(): void {
-    if (this.ended) return;
     this.ended = true;
     this.done({
       ok: true,
@@ -176,7 +175,6 @@ class JournalOpening {
   }
 
   private fail(error: DiskError): void {
-    if (this.ended) return;
     this.ended = true;
     this.done({ ok: false, error: { kind: 'disk', error } });
   }

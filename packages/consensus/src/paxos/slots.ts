@@ -31,7 +31,7 @@ export class SlotSet {
         for (const slot of this.above) if (slot <= this.prefix) this.above.delete(slot);
       return;
     }
-    for (let slot = first; slot <= last; slot++) if (slot > this.prefix) this.above.add(slot);
+    for (let slot = first; slot <= last; slot++) this.above.add(slot);
   }
 }
 

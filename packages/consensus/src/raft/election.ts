@@ -118,7 +118,6 @@ const EMPTY = new Uint8Array(0);
  * does not count.
  */
 function mayStand(state: RaftState): boolean {
-  if (state.selfIsVoter) return true;
   return state.memberships.someSince(state.commitIndex, (membership) => isVoter(membership, state.id));
 }
 

@@ -80,3 +80,27 @@ test('after a failed sync the bytes are readable and the next sync succeeds with
     assert.deepEqual([...disk.read('a', 0, 2)], [isWrittenAgain ? 1 : 0, 0]);
   }
 });
+
+test('a crash brings back the bytes that an unsynced write replaced, and the length of the file', () => {
+  const disk = new MemoryDisk();
+  disk.create('a', 0, fine);
+  disk.writeDurably('a', 0, [Uint8Array.of(1, 2, 3, 4)], fine);
+  disk.writeDurably('a', 0, [Uint8Array.of(5)], fine);
+  disk.settle();
+  disk.corrupt('a', 1, 0x10);
+  disk.write('a', 2, [Uint8Array.of(9, 9, 9)], fine);
+  disk.crash();
+  assert.deepEqual([...disk.read('a', 0, 9)], [5, 0x12, 3, 4]);
+});
+
+test('a creation that is under way at a crash may take effect, and a sync never does', () => {
+  for (const survives of [false, true]) {
+    const disk = new MemoryDisk();
+    disk.create('a', 0, fine);
+    disk.settle();
+    disk.sync('a', fine);
+    disk.create('b', 0, fine);
+    disk.crash(() => survives);
+    assert.deepEqual([disk.paths(), disk.syncs], [survives ? ['a', 'b'] : ['a'], 0]);
+  }
+});

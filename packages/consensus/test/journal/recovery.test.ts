@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32c } from '../../src/checksum/crc32c.ts';
 import { frameBytes, readFrameHeader, sealFrame } from '../../src/journal/frame.ts';
-import { describeJournalError } from '../../src/journal/journal-error.ts';
+import { lifeOf } from '../../src/journal/identity.ts';
+import { describeDiskError, describeJournalError } from '../../src/journal/journal-error.ts';
 import { MemoryDisk } from '../../src/journal/memory-disk.ts';
+import { type JournalOptions, readJournal } from '../../src/journal/open.ts';
 import { clusterId, epoch, GROUP_ZERO, logIndex, memberId, ticket } from '../../src/vocabulary/numbers.ts';
 import { appendEntries, entryRecord, IDENTITY, indexes, open, openError, SALT } from './journal-harness.ts';
 
@@ -32,6 +34,10 @@ function written(count: number): MemoryDisk {
   }
   disk.crash();
   return disk;
+}
+
+function read(disk: MemoryDisk, options: Partial<JournalOptions>) {
+  return readJournal({ disk, clock: { nowMs: () => 0 }, identity: IDENTITY, salt: SALT, ...options });
 }
 
 test('a torn last frame is removed and its size reported, and the journal continues', () => {
@@ -279,4 +285,70 @@ test('pitfall 28 a snapshot record keeps every part of the membership', () => {
   disk.settle();
   disk.crash();
   assert.deepEqual(open(disk).recovered.snapshot, meta);
+});
+
+test('a torn tail reaches to the last byte that is not zero, wherever the bytes lie in memory', () => {
+  for (const shift of [0, 1]) {
+    const disk = written(1);
+    const readAligned = disk.read.bind(disk);
+    disk.read = (...range) =>
+      Uint8Array.of(...Array(shift).fill(0), ...readAligned(...range)).subarray(shift);
+    const tornEnd = (): number => {
+      const result = read(disk, {});
+      assert(result.ok);
+      return result.journal.endOffset + result.journal.tornBytes;
+    };
+    for (const offset of [tornEnd() + 8, disk.size(FIRST)! - 1]) {
+      disk.corrupt(FIRST, offset);
+      assert.equal(tornEnd(), offset + 1);
+    }
+  }
+});
+
+test('pitfall 29 a first frame with right checksums is damage if it is no preamble, or its records are malformed', () => {
+  const refusalAfter = (change: (frame: Uint8Array) => void): string => {
+    const disk = written(0);
+    const frame = disk.read(FIRST, 0, 512);
+    change(frame);
+    sealFrame(frame, {
+      ...readFrameHeader(disk.read(FIRST, 0, 40), 0)!,
+      kind: frame[5] === 1 ? 'preamble' : 'records',
+    });
+    disk.writeDurably(FIRST, 0, [frame], () => {});
+    disk.settle();
+    return describeJournalError(openError(disk));
+  };
+  assert.match(
+    refusalAfter((frame) => frame.set([0], 5)),
+    /the preamble.*is unsound/,
+  );
+  assert.match(
+    refusalAfter((frame) => frame.set([3], 41)),
+    /malformed: a protocol numbered 3/,
+  );
+  assert.match(
+    refusalAfter((frame) => frame.set([0xff, 0xff, 0x7f], 58)),
+    /malformed: a membership with \d+ members/,
+  );
+});
+
+test('pitfall 30 a journal that is missing, an old copy or another one is refused if a later life is known', () => {
+  const disk = new MemoryDisk();
+  const { life } = open(disk).journal;
+  const opensAfter = (knownLife: number, from = disk) => read(from, { knownLife }).ok;
+  assert.deepEqual(
+    [life - 1, life].map((known) => opensAfter(known)),
+    [true, true],
+  );
+  assert.equal(opensAfter(life + 1), false, 'an old copy');
+  assert.equal(opensAfter(lifeOf({ salt: 1, incarnation: 1 })), false, 'another journal');
+  assert.equal(opensAfter(life, new MemoryDisk()), false, 'no journal');
+});
+
+test("a bug in the owner's check is not reported as a failure of the disk", () => {
+  assert.throws(() => read(written(0), { check: () => assert.fail('a bug') }), /a bug/);
+});
+
+test('too many open files are not blamed on the disk', () => {
+  assert.match(describeDiskError({ kind: 'failed', path: FIRST, detail: 'EMFILE' }), /Raise the limit/);
 });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MalformedBytes } from '../../src/bytes/malformed.ts';
+import { SNAPSHOT_CHUNK_BYTES_MAX } from '../../src/journal/limits.ts';
 import { MemoryDisk } from '../../src/journal/memory-disk.ts';
 import { SnapshotFileEncoder, SnapshotFileReader } from '../../src/journal/snapshot-file.ts';
 import { epoch, logIndex, memberId } from '../../src/vocabulary/numbers.ts';
@@ -22,7 +23,8 @@ const META = {
 function file(pieces: readonly Uint8Array[]): Uint8Array {
   const encoder = new SnapshotFileEncoder();
   const parts = [encoder.header(META), ...pieces.map((piece) => encoder.piece(piece)), encoder.footer()];
-  const whole = Buffer.concat(parts);
+  // No Buffer, whose `slice` would not copy.
+  const whole = new Uint8Array(Buffer.concat(parts));
   assert.equal(whole.length, encoder.offset);
   return whole;
 }
@@ -39,7 +41,12 @@ function readAll(bytes: Uint8Array): { meta: unknown; content: Buffer } {
 }
 
 test('pitfall 28 a snapshot file returns its meta, including the membership, and its content', () => {
-  const pieces = [Uint8Array.of(1, 2, 3), new Uint8Array(3_000_000).fill(7), Uint8Array.of(9)];
+  const pieces = [
+    Uint8Array.of(1, 2, 3),
+    new Uint8Array(3_000_000).fill(7),
+    new Uint8Array(SNAPSHOT_CHUNK_BYTES_MAX),
+    Uint8Array.of(9),
+  ];
   const { meta, content } = readAll(file(pieces));
   assert.deepEqual(meta, META);
   assert(content.equals(Buffer.concat(pieces)));
@@ -65,6 +72,15 @@ test('a snapshot file with a flipped bit, or cut anywhere, is refused', () => {
     assert.throws(() => readAll(bytes.slice(0, at)), MalformedBytes, `cut at ${at}`);
   }
   assert.throws(() => readAll(Buffer.concat([bytes, Uint8Array.of(0)])), MalformedBytes);
+});
+
+test('a later version, an absurd length and a cut are named, and nothing is read for them', () => {
+  const bytes = file([Uint8Array.of(1, 2, 3, 4)]);
+  assert.throws(() => readAll(bytes.with(4, 2)), /of version 2/);
+  assert.throws(() => readAll(bytes.with(11, 0x7f)), /a meta of \d+ bytes/);
+  assert.throws(() => readAll(bytes.with(66, 0x7f)), /a chunk of \d+ bytes/);
+  assert.throws(() => readAll(bytes.slice(0, 20)), /ends within its header/);
+  assert.throws(() => readAll(bytes.slice(0, 73)), /ends within the chunk at 63/);
 });
 
 test('two valid chunks in the wrong order are refused by the checksum of the whole file', () => {

@@ -40,13 +40,23 @@ test('slots out of order and an Accept without entries are malformed', () => {
   assert.throws(() => codec.decode(bytes.subarray(0, bytes.length - 2)), MalformedBytes);
 });
 
+test('a slot that occurs twice, a slot past 2^53 and a backward range are malformed', () => {
+  const messages: PaxosMessage[] = [
+    { ...MESSAGES.learnResponse, entries: [value(7, 3), value(7, 3)] },
+    { ...MESSAGES.accept, entries: [value(Number.MAX_SAFE_INTEGER, ballot), value(1, ballot)] },
+    { ...MESSAGES.accepted, first: logIndex(5), last: logIndex(4) },
+  ];
+  for (const message of messages)
+    assert.throws(() => codec.decode(codec.encode(message).slice()), MalformedBytes);
+});
+
 test('hard states and memberships with quorums survive the journal', () => {
   for (const state of [
     { promised: epoch(0), owner: undefined, chosenUpTo: logIndex(0) },
     { promised: ballot, owner: idOf('abc'), chosenUpTo: big },
   ])
     assert.deepEqual(decodeHardState(encodeHardState(state)), state);
-  assert.throws(() => decodeHardState(new Uint8Array([9, 0, 0])), MalformedBytes);
+  assert.throws(() => decodeHardState(new Uint8Array([9, 0, 0, 0])), MalformedBytes);
   assert.deepEqual(decodeMembership(encodeMembership(membership)), membership);
   const writer = new ByteWriter();
   writeMembership(writer, membership);

@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import type { PaxosCore } from '../../src/paxos/paxos-core.ts';
 import { epoch, logIndex, type MemberId } from '../../src/vocabulary/numbers.ts';
 import { idOf } from '../harness/member-names.ts';
+import { BALLOT } from './made-messages.ts';
 import { coreWith, give, hear, makeLeader } from './single-core.ts';
 
-const BALLOT = 5 * 2 ** 16;
 const FIVE = { voters: [1, 2, 3, 4, 5], electionTimeoutTicks: 20, initialElectionTicks: 20 };
 
 /** The members that it polls in one tick, if it does nothing else. */

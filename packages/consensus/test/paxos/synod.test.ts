@@ -48,3 +48,9 @@ test('P1 P7 with lost, repeated and late messages three proposers and five accep
   );
   assert.ok(chosen > 100, `something was chosen: ${chosen}`);
 });
+
+test('P3 a new ballot is above the highest that the proposer has used or heard of', () => {
+  const proposer = new SynodProposer({ proposer: 0, acceptorCount: 3, wish: 'a' });
+  const rounds = [7, 2].map((round) => proposer.prepare({ round, proposer: 1 }).ballot.round);
+  assert.deepEqual(rounds, [8, 9]);
+});

@@ -7,7 +7,7 @@ import { createRaftCodec } from '../../src/raft/codec.ts';
 import type { RaftMessage } from '../../src/raft/messages.ts';
 import { decodeHardState, encodeHardState } from '../../src/raft/state.ts';
 import { entryBytes } from '../../src/vocabulary/entry.ts';
-import { epoch } from '../../src/vocabulary/numbers.ts';
+import { epoch, logIndex } from '../../src/vocabulary/numbers.ts';
 import { testCodec } from '../harness/codec-suite.ts';
 import { idOf } from '../harness/member-names.ts';
 import { MESSAGES, membership } from './sample-messages.ts';
@@ -28,6 +28,11 @@ test('payloads of a decoded append are views of the received bytes', () => {
 test('entries whose terms fall are malformed', () => {
   const backwards: RaftMessage = { ...MESSAGES.append, entries: [entry(7, 5), entry(8, 4)] };
   assert.throws(() => codec.decode(codec.encode(backwards).slice()), MalformedBytes);
+});
+
+test('entries whose indexes pass 2^53 are malformed', () => {
+  const beyond: RaftMessage = { ...MESSAGES.append, prevIndex: logIndex(Number.MAX_SAFE_INTEGER) };
+  assert.throws(() => codec.decode(codec.encode(beyond).slice()), MalformedBytes);
 });
 
 test('hard states and memberships survive the journal', () => {
