@@ -165,6 +165,7 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
         ),
       ),
     },
+    { name: 'mutate', steps: steps('npm run mutate') },
     { name: 'fuzz', steps: steps('npm run fuzz') },
     { name: 'crash-images', installs: [INSTALL_TOOLS], steps: steps('npm run crash-images') },
     {
