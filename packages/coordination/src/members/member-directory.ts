@@ -151,7 +151,7 @@ export class MemberDirectory implements ModuleState<MemberCommand, MemberResult>
     this.parts.changed();
   }
 
-  /** For a namespace, whose list only shows its hosts. The list does not come into force, and an id may return. */
+  /** For a namespace, whose list only shows its hosts, and for a removal that a recovery takes back. The list does not come into force, and an id may return. */
   mirror(id: string, facts: MemberFacts | undefined): void {
     if (facts !== undefined) this.set({ facts, standing: 'member', isRequested: false });
     else if (this.entries.delete(id)) {

@@ -62,7 +62,7 @@ export type NamespaceCommand = { readonly module: 'namespaces' } & (
     }
   | ({ readonly kind: 'change'; readonly group: string } & NamespaceChange)
   | { readonly kind: 'delete'; readonly group: string }
-  // These three are for a namespace's own log.
+  // These three are for a namespace's own log. A recovery also lists a removed survivor in group 0 (RC9).
   | { readonly kind: 'setRoot'; readonly root: NamespaceRoot }
   | { readonly kind: 'listHost'; readonly host: ListedHostFacts }
   | { readonly kind: 'unlistHost'; readonly id: string }

@@ -56,8 +56,6 @@ export class OperatedCluster implements ManagedWorld {
   healedMs = Number.POSITIVE_INFINITY;
   /** The plan that the operator last agreed to. Undefined: no recovery is under way. */
   agreed: RecoveryPlan | undefined;
-  /** The ids of members whose removal may be in a log, also in their own. No recovery can rest on them alone. */
-  readonly askedToGo = new Set<string>();
   /** Called when a recovery has given its first order. */
   onOrdered: (() => void) | undefined;
   private readonly seed: number;

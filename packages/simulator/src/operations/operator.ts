@@ -274,12 +274,10 @@ export class Operator {
     const result = await this.cluster.ask(
       at,
       ({ life }) =>
-        new Promise<{ readonly kind: string; readonly code?: string }>((complete) =>
+        new Promise<{ readonly kind: string }>((complete) =>
           life!.service.removeMember(id, { complete }, MEMBER_CALLER),
         ),
     );
-    const isRefused = result !== undefined && 'code' in result && result.code === 'unhealthy';
-    if (!isRefused) this.cluster.askedToGo.add(id);
     // The answer of `--without` holds only while no other removal is under way.
     if (result === undefined) await this.cluster.time.sleep(REMOVAL_MS_MAX);
     return result && 'kind' in result ? result.kind : undefined;

@@ -40,7 +40,6 @@ class Recovery {
   /** A survivor must serve clients, and know that it does. Otherwise only a backup helps. */
   canLose(victims: readonly ManagedMachine[]): boolean {
     return this.survivors.some((host) => {
-      if (this.cluster.askedToGo.has(host.id)) return false;
       const own = host.life?.machine.directory.member(host.id);
       return !victims.includes(host) && !host.isWitness && own?.name && !isPlainLearner(own);
     });

@@ -66,7 +66,6 @@ export class SetPlatform {
     cluster.note(
       `shrinks the set by ${surplus.map(({ place }) => `m${place}`)}${down.length > 0 ? ', which are down' : ''}`,
     );
-    for (const { id } of surplus) cluster.askedToGo.add(id);
     for (const machine of down) machine.switchOff();
     const { directory } = cluster.lineage.machine;
     const placement = group && cluster.lineage.machine.state(placementsModule).of(group);

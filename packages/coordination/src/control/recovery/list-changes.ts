@@ -1,9 +1,10 @@
 /** Changes of the list of members that a starting member makes by itself, after a recovery or a move. */
 import { assert } from '@synod/consensus';
-import { placementsModule } from '../../groups/placements-module.ts';
+import { PLACEMENT_VERSION, placementsModule } from '../../groups/placements-module.ts';
 import type { Command } from '../../machine/commands.ts';
 import type { CoordinationMember } from '../../member/coordination-member.ts';
 import type { MemberCommand } from '../../members/member-commands.ts';
+import type { MemberFacts } from '../../state/values.ts';
 import { type ControlPorts, submit } from '../ports.ts';
 import type { RecoveryRecord } from './recovery-record.ts';
 
@@ -28,6 +29,7 @@ export async function dismissLost(ports: ControlPorts, record: RecoveryRecord): 
     const listed = [...directory.list(), ...directory.leaving()].map(({ id }) => id);
     record.update({ lost: listed.filter((id) => !survivors.includes(id)), survivors: undefined });
   }
+  if (!(await reinstate(ports, record))) return;
   for (
     let command = nextDismissal(member, record);
     command !== undefined;
@@ -42,11 +44,46 @@ export async function dismissLost(ports: ControlPorts, record: RecoveryRecord): 
     if (outcome === 'stopped') return;
     if (outcome === 'lastVoter')
       throw new Error(
-        'the recovery cannot end, because all survivors had been removed from the cluster. Restore a backup',
+        `the recovery cannot end, because all survivors had been removed from the cluster. A removal can be taken back only from cluster version ${PLACEMENT_VERSION}, and before it is finished. Restore a backup`,
       );
     if (outcome === 'done' && command.kind === 'remove')
       log.warn('removed a member that is gone for good', { 'member-id': command.id, name });
   }
+}
+
+/**
+ * RC9: takes a survivor's removal back if no other survivor serves clients. The command that lists a namespace's host does that in
+ * group 0 too, and every release with placements applies it alike.
+ * @returns false if the member has stopped
+ */
+async function reinstate(ports: ControlPorts, record: RecoveryRecord): Promise<boolean> {
+  const { cluster: member, log } = ports;
+  for (let host = toReinstate(member, record); host !== undefined; host = toReinstate(member, record)) {
+    const outcome = await attempt(ports, { module: 'namespaces', kind: 'listHost', host });
+    if (outcome === 'stopped') return false;
+    if (outcome === 'done')
+      log.warn('took the removal of a member back, because the recovery needs it', {
+        'member-id': host.id,
+        name: host.name,
+      });
+  }
+  return true;
+}
+
+function toReinstate(
+  { machine, service }: CoordinationMember,
+  record: RecoveryRecord,
+): MemberFacts | undefined {
+  const { directory, clusterVersion } = machine;
+  const survives = ({ id }: MemberFacts): boolean => !record.isLost(id);
+  const servesClients = ({ clientUrls }: MemberFacts): boolean => clientUrls.length > 0;
+  const staying = directory.list().filter(survives);
+  if (staying.length === directory.list().length || staying.some(servesClients)) return undefined;
+  if (clusterVersion < PLACEMENT_VERSION) return undefined;
+  const removed = directory.leaving().filter(survives);
+  const serving = removed.filter(servesClients);
+  const candidates = serving.length > 0 || staying.length > 0 ? serving : removed;
+  return candidates.find(({ id }) => id === service.memberId) ?? candidates[0];
 }
 
 /** Makes this member the holder of a group that it has begun empty. The planner then adds copies. */

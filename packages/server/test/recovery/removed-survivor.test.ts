@@ -1,0 +1,35 @@
+/** A recovery whose last survivor has its own removal in its log. */
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { submit } from '@synod/coordination/control/ports.ts';
+import { persistently } from '@synod/network/test/until.ts';
+import { PROTOCOLS } from '@synod/runtime/test/protocols.ts';
+import type { TestMember } from '../member/test-cluster.ts';
+import { countingCluster, LIMIT, namesAt, synod } from './counting-cluster.ts';
+
+for (const protocol of PROTOCOLS)
+  test(`${protocol}: RC9 the last survivor takes its own removal back`, LIMIT, async (t) => {
+    const names = ['m1', 'm3'];
+    const { cluster, add, stop, restart, hostOf } = await countingCluster(t, { protocol, size: 3 }, names);
+    const [m1, m2, m3] = cluster.members as [TestMember, TestMember, TestMember];
+    for (const member of [m1, m3]) await add(member, 1);
+    // Without m3 the counter's group cannot let m1 go, so the removal does not end (GR3).
+    await stop(m3);
+    await persistently(() => m1.client.put('kept', 'value'));
+    const id = m1.config.memberId;
+    const removal = await submit(hostOf(m1), { module: 'members', kind: 'remove', id });
+    assert.equal(removal.kind, 'membersChanged');
+    await stop(m2);
+
+    const recovered = await synod([m1], 'recover', '--yes');
+    assert.equal(recovered.code, 0, recovered.stderr);
+    m1.reconnect();
+    assert.deepEqual(await persistently(() => namesAt(m1)), ['m1']);
+    await restart(m1);
+    assert.deepEqual(await namesAt(m1), ['m1']);
+    assert.equal((await synod([m1], 'get', 'kept')).stdout, 'kept\nvalue\n');
+    assert.equal(await add(m1, 10), 12);
+    const health = await synod([m1], 'health');
+    assert.equal(health.code, 0, health.stdout);
+  });
