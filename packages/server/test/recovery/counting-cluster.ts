@@ -1,6 +1,7 @@
 /** A cluster with a toy group, which each member hosts or not, as if by a flag. */
 
 import type { TableMessage } from '@synod/client/test/wire/table-codec.ts';
+import type { MemberControl } from '@synod/coordination/control/member-control.ts';
 import { until } from '@synod/network/test/until.ts';
 import { counterModule } from '../../../simulator/test/toy-module/counter-module.ts';
 import type { GroupState } from '../../src/engine/groups/groups-api.ts';
@@ -16,9 +17,11 @@ export async function countingCluster(ending: Ending, options: ClusterOptions, h
   const flags = new Set(hosting);
   const hosts = new Map<string, Host>();
   const opened = new Map<string, Promise<GroupState | undefined>>();
-  const onHost = (host: Host): void => {
+  const controls = new Map<string, MemberControl>();
+  const onHost = (host: Host, control: MemberControl): void => {
     const { name } = host.config;
     hosts.set(name, host);
+    controls.set(name, control);
     if (flags.has(name))
       opened.set(name, host.groups.openState({ name: 'counter', modules: [{ ...counterModule, since: 3 }] }));
   };
@@ -44,6 +47,7 @@ export async function countingCluster(ending: Ending, options: ClusterOptions, h
     cluster,
     flags,
     hostOf: ({ config }: TestMember) => hosts.get(config.name)!,
+    controlOf: ({ config }: TestMember) => controls.get(config.name)!,
     /** Resolves to the sum. */
     async add(member: TestMember, amount: number): Promise<number | undefined> {
       await until(async () => (await addOnce(member, 0)) !== undefined);

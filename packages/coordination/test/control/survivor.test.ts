@@ -1,0 +1,99 @@
+/** A survivor's part in a recovery, over ports that only answer. The world `operations` runs it under faults. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { memberId, PAXOS_SURVIVORS, simpleMembership } from '@synod/consensus';
+import type { Question } from '../../src/control/questions.ts';
+import { OutdatedJournals } from '../../src/control/recovery/outdated-journals.ts';
+import { planRecovery } from '../../src/control/recovery/recovery-plan.ts';
+import { RecoveryRecord } from '../../src/control/recovery/recovery-record.ts';
+import { SURVIVOR, Survivor } from '../../src/control/recovery/survivor.ts';
+
+const [SELF, OTHER, LOST] = ['a', 'b', 'c'].map((digit) => memberId(digit.repeat(16)));
+const GROUP = { name: 'files', number: 1, founders: [SELF!], hosts: [] };
+const votersOf = (...voters: (typeof SELF)[]) => simpleMembership({ voters: voters as never, learners: [] });
+const emptyRecord = () => new RecoveryRecord({ read: () => undefined, write() {} });
+
+/** It leads the group alone and confirms reads, while its journal has a change to the `next` voters. */
+function changingLeader(next: ReturnType<typeof votersOf>) {
+  const answers = new Map<string, (input: unknown) => unknown>();
+  const membership = votersOf(SELF);
+  const log = { epoch: 1, lastIndex: 5, commitIndex: 4 };
+  const status = { ...log, leader: SELF, membership, changingMembership: true };
+  const record = emptyRecord();
+  new Survivor({
+    record,
+    connectedPeers: () => [],
+    restart() {},
+    copies: {
+      groups: [GROUP],
+      copyOf: () => ({ position: { ...log, memberships: [membership, next] } }),
+      report: (copyOf: (group: object) => object) => ({
+        ...{ id: SELF, name: 'm1', appliedIndex: 1, members: [] },
+        groups: [{ ...GROUP, copy: copyOf(GROUP) }],
+      }),
+    },
+    ports: {
+      cluster: { service: { memberId: SELF }, membersChanged() {} },
+      copies: { refresh() {}, catchUp: () => true, copies: () => [{ name: GROUP.name, status }] },
+      members: { serve: ({ name }: { name: string }, answer: () => unknown) => answers.set(name, answer) },
+      log: { warn() {} },
+      sleep: async () => {},
+      inBackground() {},
+    },
+  } as never);
+  const ask = async <Input, Output>({ name }: Question<Input, Output>, input: Input) =>
+    (await answers.get(name)!(input)) as Output;
+  return {
+    async outcome() {
+      const reports = [await ask(SURVIVOR.report, null)];
+      return planRecovery(reports, { rules: PAXOS_SURVIVORS, givenUp: [] }).groups[0]!.outcome;
+    },
+    async force() {
+      const orders = [{ group: GROUP, epoch: 1, after: 4, contributors: [] }];
+      await ask(SURVIVOR.fence, { run: 1, lost: [OTHER!, LOST!] });
+      await ask(SURVIVOR.prepare, { run: 1, survivors: [SELF!], orders });
+      await ask(SURVIVOR.force, { run: 1 });
+      return record.facts.orders.map(({ group }) => group.name);
+    },
+  };
+}
+
+test('a group whose change of members waits for the lost ones is forced, although it confirms reads', async () => {
+  const survivor = changingLeader(votersOf(SELF, OTHER, LOST));
+  assert.equal(await survivor.outcome(), 'forced');
+  assert.deepEqual(await survivor.force(), ['files']);
+});
+
+test('RC1 a group whose change of members needs only the survivors is not forced', async () => {
+  const survivor = changingLeader(votersOf(SELF));
+  assert.equal(await survivor.outcome(), 'kept');
+  await assert.rejects(survivor.force(), /the group files has a leader again/);
+});
+
+test('RC8 a former host gets its position also from a survivor that was being removed', async () => {
+  const start = { index: 7, epoch: 2, membership: votersOf(OTHER) };
+  const record = emptyRecord();
+  const status = { stopped: false };
+  let asking: Promise<unknown> | undefined;
+  let restarts = 0;
+  new OutdatedJournals({
+    record,
+    restart: () => restarts++,
+    ports: {
+      cluster: {
+        replica: { status: () => status },
+        machine: {
+          directory: { list: () => [{ id: SELF }], leaving: () => [{ id: OTHER }] },
+          state: () => ({ isDropped: () => false }),
+        },
+      },
+      members: { serve() {}, ask: async (id: string) => (id === OTHER ? start : undefined) },
+      reaches: () => true,
+      // One round of questions is enough.
+      sleep: async () => (status.stopped = true),
+      inBackground: (work: Promise<unknown>) => (asking = work),
+    },
+  } as never).add([GROUP]);
+  await asking;
+  assert.deepEqual([record.facts.outdated, restarts], [[{ group: GROUP, start }], 1]);
+});
