@@ -91,6 +91,8 @@ export interface Transport {
   roundTrip?(peer: MemberId): RoundTrip | undefined;
   /** Whether a group's messages to or from a peer wait behind bytes that are still moving. They are late, not lost. */
   isBacklogged?(peer: MemberId, group?: GroupNumber, lane?: Lane): boolean;
+  /** What has arrived of a peer's unfinished message to a group's core. 0: none is arriving. Other lanes do not count. */
+  arrivedBytes?(peer: MemberId, group?: GroupNumber): number;
 }
 
 export interface RoundTrip {

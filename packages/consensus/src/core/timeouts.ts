@@ -13,6 +13,8 @@ export interface Patience {
   readonly backlogged: readonly MemberId[];
   /** More of a snapshot has arrived since the last tick, or its file is being verified. */
   readonly snapshotAdvances?: boolean;
+  /** This leader's heartbeats are missing, but more of a large message has arrived from it (W9). */
+  readonly arrivingFrom?: MemberId | undefined;
 }
 
 /** A number of ticks, or a function for one that follows the election timeout in force. */
@@ -105,6 +107,10 @@ export class Timeouts {
 
   get snapshotAdvances(): boolean {
     return this.patience?.snapshotAdvances === true;
+  }
+
+  isArrivingFrom(member: MemberId | undefined): member is MemberId {
+    return member !== undefined && this.patience?.arrivingFrom === member;
   }
 
   isBacklogged(member: MemberId | undefined): boolean {

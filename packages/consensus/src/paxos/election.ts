@@ -27,7 +27,25 @@ export function ownerUnreachable(state: PaxosState): void {
   restartRound(state, 1);
 }
 
+/**
+ * W9: the bytes of the leader's unfinished message stand for a heartbeat, and for its answer to the poll unless a real one comes. The
+ * reply keeps the leader connected to its quorum, and confirms no read.
+ */
+function noteArrivingBytes(state: PaxosState): void {
+  const { leader, promised: ballot, poll } = state;
+  if (!state.timeouts.isArrivingFrom(leader)) return;
+  state.leaderSilentTicks = 0;
+  if (!poll.replies.has(leader)) poll.replies.set(leader, { ballot, content: true });
+  state.outbox.send(leader, {
+    kind: 'heartbeatReply',
+    ballot,
+    readRound: 0,
+    chosenUpTo: state.durableCommit,
+  });
+}
+
 export function tickElection(state: PaxosState): void {
+  noteArrivingBytes(state);
   if (!takesPart(state)) {
     // A learner polls nobody, so only silence tells it that its leader is gone.
     if (state.leaderSilentTicks > 2 * state.timeouts.electionTicks) setLeader(state, undefined);

@@ -71,6 +71,12 @@ export const followerHandlers: MessageHandlers<RaftFollower> = {
 };
 
 export function tickFollower(state: RaftState): void {
+  const { leader, term } = state;
+  // W9: the bytes stand for a heartbeat. The answer keeps the leader's quorum active, and confirms no read.
+  if (state.timeouts.isArrivingFrom(leader)) {
+    follow(state, leader);
+    state.outbox.send(leader, { kind: 'heartbeatResponse', term, readRound: 0 });
+  }
   state.electionElapsedTicks++;
   if (state.electionElapsedTicks >= state.electionDeadlineTicks) campaign(state);
   else retryReads(state);

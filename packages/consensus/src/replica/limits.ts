@@ -27,6 +27,12 @@ export const READ_ELECTION_TIMEOUTS_MAX = 5;
 /** A request that waits behind a backlogged link fails only after this many times its timeout. */
 export const BACKLOG_TIMEOUTS_MAX = 4;
 
+/** So many bytes of the leader's unfinished message stand for a heartbeat. A trickle must not keep a leader in place (W9). */
+export const FRAME_SIGN_BYTES_MIN = 8 * 1024;
+
+/** They do so for this many election timeouts after its last whole message. */
+export const FRAME_SIGN_TIMEOUTS_MAX = 4;
+
 /** Entries applied in one turn, so that a long replay does not delay heartbeats. */
 export const APPLY_ENTRIES_PER_TURN = 1_000;
 

@@ -8,6 +8,7 @@ import { PATIENCE_FACTOR_MAX, type Patience } from '../core/timeouts.ts';
 import { isQuorum } from '../quorum/majority.ts';
 import { allMembers, type Membership } from '../vocabulary/membership.ts';
 import type { GroupNumber, MemberId } from '../vocabulary/numbers.ts';
+import { LeaderFrames } from './leader-frames.ts';
 
 /** The election timeout is this many times what a vote takes: a round trip and a sync. */
 const VOTES_A_TIMEOUT = 5;
@@ -31,7 +32,7 @@ const NO_DISTANCE: RoundTrip = { smoothedMs: 0, variationMs: 0 };
 export type ElectionTimeout = Readonly<Pick<PatienceGauge, 'electionTimeoutTicks'>>;
 
 export interface PatienceGaugeOptions {
-  readonly transport: Pick<Transport, 'roundTrip' | 'isBacklogged'>;
+  readonly transport: Pick<Transport, 'roundTrip' | 'isBacklogged' | 'arrivedBytes'>;
   readonly group: GroupNumber;
   readonly self: MemberId;
   readonly electionTimeoutTicks: number;
@@ -49,6 +50,7 @@ export interface TickFacts {
 
 export class PatienceGauge {
   private readonly options: PatienceGaugeOptions;
+  readonly leaderFrames: LeaderFrames;
   /** The election timeout in force. */
   electionTimeoutTicks: number;
   /** See `ReplicaApi.distanceFactor`. */
@@ -73,6 +75,7 @@ export class PatienceGauge {
 
   constructor(options: PatienceGaugeOptions) {
     this.options = options;
+    this.leaderFrames = new LeaderFrames(options.transport, options.group);
     this.electionTimeoutTicks = options.electionTimeoutTicks;
   }
 
@@ -107,6 +110,7 @@ export class PatienceGauge {
     else if (epoch > this.epoch) this.elections++;
     this.epoch = epoch;
     this.leader = leader;
+    this.leaderFrames.follow(leader === this.options.self ? undefined : leader);
     this.ticksToMeasure = 0;
   }
 
@@ -146,6 +150,8 @@ export class PatienceGauge {
     this.clearTicks = backlogged.some(isNeeded) ? 0 : this.clearTicks + 1;
     const roundTripTicks = Math.round((smoothedMs + variationMs) / tickMs);
     const patience = { electionTimeoutTicks: this.electionTimeoutTicks, roundTripTicks, backlogged };
+    if (this.leaderFrames.tick(this.electionTimeoutTicks))
+      return { ...patience, snapshotAdvances: snapshotAdvances === true, arrivingFrom: this.leader };
     if (snapshotAdvances) return { ...patience, snapshotAdvances };
     const isUsual =
       this.electionTimeoutTicks === configured && roundTripTicks === 0 && backlogged.length === 0;

@@ -1,7 +1,6 @@
 /**
  * Runs one core over the ports: passes inputs in and carries out its effects, in order. A message leaves only when the
- * write whose ticket it carries is durable. Consensus is decided in the core, and the state machine interprets the
- * commands.
+ * write whose ticket it carries is durable. The core decides, and the state machine interprets the commands.
  */
 import type { ConsensusCore } from '../core/core.ts';
 import type { Effect, LogRecord } from '../core/effects.ts';
@@ -132,8 +131,9 @@ export class Replica implements ReplicaApi {
     this.stepper = new CoreStepper({
       core,
       carryOut: (effects) => this.carryOut(effects),
-      stepped: ({ kind }) => {
-        if (kind === 'propose') this.proposing = undefined;
+      stepped: (input) => {
+        if (input.kind === 'propose') this.proposing = undefined;
+        else this.patience.leaderFrames.saw(input);
       },
     });
     const ports: MachineDriverPorts = {

@@ -253,4 +253,8 @@ export class AgreedTransport implements Transport {
   isBacklogged(peer: MemberId, group?: GroupNumber, lane?: Lane): boolean {
     return this.inner.isBacklogged?.(peer, group, lane) ?? false;
   }
+
+  arrivedBytes(peer: MemberId, group?: GroupNumber): number {
+    return this.inner.arrivedBytes?.(peer, group) ?? 0;
+  }
 }

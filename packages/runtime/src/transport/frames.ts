@@ -97,6 +97,16 @@ export function frameHead(
   return head;
 }
 
+/** A message to a group's core, of which only a part has arrived. Its checksum has not confirmed the group yet. */
+export interface UnfinishedMessage {
+  readonly group: number;
+  readonly arrivedBytes: number;
+}
+
+export function arrivedBytesOf(messages: readonly UnfinishedMessage[], group: GroupNumber): number {
+  return messages.reduce((sum, message) => sum + (message.group === group ? message.arrivedBytes : 0), 0);
+}
+
 /** Splits a stream of bytes into frames. The bytes of a frame are a view of the received chunk. */
 export class PeerFrameReader {
   private rest: Buffer = NO_BYTES;
@@ -108,6 +118,13 @@ export class PeerFrameReader {
   /** The length of the unfinished frame, without its header. 0 if no header has arrived. */
   get awaitedBytes(): number {
     return this.needed - HEAD_BYTES;
+  }
+
+  /** Undefined: no frame is unfinished, or it is on another lane than `consensus`. */
+  get unfinishedMessage(): UnfinishedMessage | undefined {
+    const { rest } = this;
+    if (rest.length < HEAD_BYTES || rest[8] !== LANE_CODES.consensus) return undefined;
+    return { group: rest.readUInt16LE(9), arrivedBytes: rest.length + this.chunkBytes - HEAD_BYTES };
   }
 
   /** @throws MalformedBytes if the bytes are not frames; the connection is then useless */

@@ -24,6 +24,7 @@ import {
   PeerFrameReader,
   type ReplicaFrame,
   takeFrames,
+  type UnfinishedMessage,
 } from './frames.ts';
 import {
   type Answer,
@@ -134,6 +135,10 @@ export class IncomingLink {
   /** Whole ping intervals in which no bytes have arrived. */
   get silentIntervals(): number {
     return Math.max(0, this.silentPulses - 1);
+  }
+
+  get unfinishedMessage(): UnfinishedMessage | undefined {
+    return this.frames.unfinishedMessage;
   }
 
   get isBacklogged(): boolean {

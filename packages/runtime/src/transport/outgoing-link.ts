@@ -21,6 +21,7 @@ import {
   PeerFrameReader,
   type ReplicaFrame,
   takeFrames,
+  type UnfinishedMessage,
 } from './frames.ts';
 import {
   ANSWER_BYTES,
@@ -125,6 +126,10 @@ export class OutgoingLink {
   /** The age of the oldest ping after which no bytes have arrived, in whole intervals. */
   get silentIntervals(): number {
     return Math.max(0, this.pingsUnanswered - 1);
+  }
+
+  get unfinishedMessage(): UnfinishedMessage | undefined {
+    return this.peerIsIn ? this.frames.unfinishedMessage : undefined;
   }
 
   get isBacklogged(): boolean {

@@ -4,6 +4,7 @@
  */
 import { type GroupNumber, type Lane, type LinkKind, linkKindOf, type RoundTrip } from '@synod/consensus';
 import type { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
+import type { UnfinishedMessage } from './frames.ts';
 import type { IncomingLink } from './incoming-link.ts';
 import type { IncomingLinks } from './incoming-links.ts';
 import { LATE_AFTER_MS, STANDSTILL_PINGS, type TransportTiming } from './limits.ts';
@@ -98,6 +99,12 @@ export class PeerLinks {
   /** Whether this kind of link is backlogged in either direction. */
   isBacklogged(kind: LinkKind): boolean {
     return this.linkFor(kind).isBacklogged || this.backlogAtPeer.kinds.has(kind);
+  }
+
+  /** From the peer, on links that either member has made. */
+  get unfinishedMessages(): UnfinishedMessage[] {
+    const incoming = [...this.parts.incoming].filter(({ hello }) => hello?.from === this.route.hello.to);
+    return [...incoming, ...this.own.values()].flatMap((link) => link.unfinishedMessage ?? []);
   }
 
   /** The peer names its backlogged links. Only a sender can tell. */

@@ -26,6 +26,7 @@ import { CloneWatch } from './clone-watch.ts';
 import type { ClusterFacts } from './cluster-question.ts';
 import type { PeerAddress } from './dial-peer.ts';
 import type { ReplicaFrame } from './frames.ts';
+import { arrivedBytesOf, type UnfinishedMessage } from './frames.ts';
 import {
   type Answer,
   type ForeignHello,
@@ -221,6 +222,14 @@ export class PeerTransport implements Transport {
 
   isBacklogged(peer: MemberId, group: GroupNumber = GROUP_ZERO, lane: Lane = 'consensus'): boolean {
     return this.links.get(peer)?.isBacklogged(linkKindOf(lane, group, false)) ?? false;
+  }
+
+  arrivedBytes(peer: MemberId, group: GroupNumber = GROUP_ZERO): number {
+    return arrivedBytesOf(this.unfinishedMessages(peer), group);
+  }
+
+  unfinishedMessages(peer: MemberId): UnfinishedMessage[] {
+    return this.links.get(peer)?.unfinishedMessages ?? [];
   }
 
   get connectedPeers(): MemberId[] {

@@ -1,11 +1,11 @@
-/** Links between members through a relay that is slow or stands still (N2, W1, W2). */
+/** Links between members through a relay that is slow or stands still (N2, W1, W2, W9). */
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { GROUP_ZERO, groupNumber, type Lane, type LinkKind, type MemberId } from '@synod/consensus';
 import type { TcpAddress } from '@synod/network/sockets/socket-address.ts';
 import { until } from '@synod/network/test/until.ts';
-import { frameHead } from '../../src/transport/frames.ts';
+import { frameHead, PeerFrameReader } from '../../src/transport/frames.ts';
 import { decodeHello, HELLO_BYTES, type Hello } from '../../src/transport/handshake.ts';
 import { IncomingLink } from '../../src/transport/incoming-link.ts';
 import { A, answerHello, B, isConnected, LIFE, listeningMember, stubListener } from './transport-members.ts';
@@ -179,6 +179,33 @@ for (const bConnects of [true, false])
       await until(() => b.roundTrip(A) !== undefined);
     },
   );
+
+test('W9 the receiver sees the message of one group arrive', LIMIT, async (t) => {
+  const { a, b, throttled, arrived } = await relayedPair(t);
+  throttled.set('prompt', 512);
+  a.send(B, 'consensus', LARGE);
+  await until(() => b.arrivedBytes(A) > 0);
+  const before = b.arrivedBytes(A);
+  assert.equal(b.arrivedBytes(A, groupNumber(8)), 0);
+  await until(() => b.arrivedBytes(A) > before);
+  throttled.clear();
+  await until(() => arrived.length > 0);
+  assert.equal(b.arrivedBytes(A), 0);
+});
+
+test('W9 only a frame for a core is an unfinished message, wherever its chunks end', () => {
+  for (const lane of ['consensus', 'forward', 'snapshot', 'call'] as const) {
+    const reader = new PeerFrameReader();
+    const head = frameHead(lane, [LARGE], groupNumber(3));
+    reader.read(head.subarray(0, 9), () => {});
+    assert.equal(reader.unfinishedMessage, undefined);
+    for (const chunk of [head.subarray(9), Buffer.alloc(100), Buffer.alloc(20)]) reader.read(chunk, () => {});
+    assert.deepEqual(
+      reader.unfinishedMessage,
+      lane === 'consensus' ? { group: 3, arrivedBytes: 120 } : undefined,
+    );
+  }
+});
 
 test('N9 a peer of an earlier release gets urgent messages on its two kinds of link', LIMIT, async (t) => {
   const kinds: LinkKind[] = [];

@@ -112,6 +112,7 @@ export class RunningGroup {
       queuedBytes: (to, lane) => link.queuedBytes(to, lane, this.number),
       roundTrip: link.roundTrip,
       isBacklogged: (peer, _group, lane) => link.isBacklogged(peer, this.number, lane),
+      arrivedBytes: (peer) => link.arrivedBytes(peer, this.number),
     };
     this.agreedTransport = new AgreedTransport(this.transport);
     this.hearWithoutState = callsWithoutState(GROUP_MODULES.version, (to, bytes) =>

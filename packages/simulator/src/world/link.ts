@@ -1,5 +1,5 @@
 /** One direction between two members. Its connections keep their own order and share its bandwidth equally, as TCP's do. */
-import type { GroupNumber, Lane, LinkKind, RoundTrip } from '@synod/consensus';
+import { type GroupNumber, type Lane, type LinkKind, linkKindOf, type RoundTrip } from '@synod/consensus';
 import type { EventQueue } from './event-queue.ts';
 
 export interface Packet {
@@ -105,6 +105,16 @@ export class Link {
     if (bytesPerSecond === Number.POSITIVE_INFINITY)
       for (const packet of this.takeWaiting()) this.depart(packet);
     this.planDeparture();
+  }
+
+  /** As `Transport.arrivedBytes` at the receiver. It leaves out the time that the bytes travel. */
+  arrivedBytes(group: GroupNumber): number {
+    const { nowMs } = this.queue;
+    const { waiting, leftBytes } = this.connection(linkKindOf('consensus', group, false));
+    const [first] = waiting;
+    if (first?.lane !== 'consensus' || first.group !== group) return 0;
+    if (this.cuts > 0 || nowMs < this.cloggedUntilMs) return 0;
+    return leftBytes + ((nowMs - this.spentUntilMs) * this.bytesPerMs) / this.busy.length;
   }
 
   /** Removes the messages that have not left yet. */

@@ -299,6 +299,7 @@ export class Network {
         const isLate = (link: Link) => link.connection(kind).isBacklogged(this.queue.nowMs);
         return isOpen(peer) && (isLate(outgoing(peer)) || isLate(incoming(peer)));
       },
+      arrivedBytes: (peer, group = GROUP_ZERO) => incoming(peer).arrivedBytes(group),
     };
   }
 

@@ -96,6 +96,7 @@ export class HostedGroup {
       queuedBytes: (to, lane) => around.transport.queuedBytes(to, lane, this.number),
       roundTrip: (peer) => around.transport.roundTrip?.(peer),
       isBacklogged: (peer, _group, lane) => around.transport.isBacklogged?.(peer, this.number, lane) ?? false,
+      arrivedBytes: (peer) => around.transport.arrivedBytes?.(peer, this.number) ?? 0,
     };
   }
 

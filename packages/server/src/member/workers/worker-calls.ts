@@ -32,6 +32,7 @@ import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory
 import type { Log, LogFacts } from '@synod/runtime/log/log.ts';
 import type { Labels } from '@synod/runtime/metrics/distribution.ts';
 import type { CollectedFamily, WrittenFamily } from '@synod/runtime/metrics/families.ts';
+import type { UnfinishedMessage } from '@synod/runtime/transport/frames.ts';
 import type { StreamVerdict } from '@synod/runtime/transport/peer-streams.ts';
 import type { LoadTables } from '../../base/admission/lanes.ts';
 import type { Audit } from '../../base/log/audit-entry.ts';
@@ -105,6 +106,7 @@ export interface ParentFacts {
 export interface PeerFacts {
   readonly roundTrip: RoundTrip | undefined;
   readonly isSilent: boolean;
+  readonly unfinished: readonly UnfinishedMessage[];
   /** The links on which something waits. */
   readonly busy: Partial<Record<LinkKind, { readonly queuedBytes: number; readonly isBacklogged: boolean }>>;
 }

@@ -258,7 +258,12 @@ export class WorkerPool implements Protocol {
       };
       if (link.queuedBytes > 0 || link.isBacklogged) busy[kind] = link;
     }
-    return { roundTrip: transport.roundTrip(peer), isSilent: transport.streams.isSilent(peer), busy };
+    return {
+      roundTrip: transport.roundTrip(peer),
+      isSilent: transport.streams.isSilent(peer),
+      unfinished: transport.unfinishedMessages(peer),
+      busy,
+    };
   }
 
   private async findings(triesWrites: boolean): Promise<HealthFinding[]> {

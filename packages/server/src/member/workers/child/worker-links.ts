@@ -13,6 +13,7 @@ import {
 import { UnprovedSockets } from '@synod/network/sockets/connection-budget.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
+import { arrivedBytesOf } from '@synod/runtime/transport/frames.ts';
 import { strangersMax, TRANSPORT_TIMING } from '@synod/runtime/transport/limits.ts';
 import {
   type AcceptStream,
@@ -55,6 +56,10 @@ export class WorkerTransport implements Transport {
 
   isBacklogged(peer: MemberId, group: GroupNumber = GROUP_ZERO, lane: Lane = 'consensus'): boolean {
     return this.peers().get(peer)?.busy[linkKindOf(lane, group, false)]?.isBacklogged ?? false;
+  }
+
+  arrivedBytes(peer: MemberId, group: GroupNumber = GROUP_ZERO): number {
+    return arrivedBytesOf(this.peers().get(peer)?.unfinished ?? [], group);
   }
 
   roundTrip(peer: MemberId): RoundTrip | undefined {
