@@ -496,3 +496,71 @@ test('the source has no markers of unfinished work, suppressed checks or merge c
   const offences = everything.filter(({ text }) => marker.test(text)).map(({ path }) => path);
   expectNone(offences, 'finish the work, or remove the feature and document that it is missing');
 });
+
+/** A handler of a rejection that does nothing, or an empty `catch`. */
+const IGNORED_ERROR =
+  /(?:\.catch\(\s*|\.then\(.*, |\.then\(\n(?:.*\n){1,8}? *)\(\w*\) => (?:\{\}|undefined),?\s*\)|catch (?:\(\w+\) )?\{\s*\}/g;
+
+test('an ignored error has its reason beside it', () => {
+  const offences: string[] = [];
+  for (const { path, text } of shipped)
+    for (const { index, 0: handler } of text.matchAll(IGNORED_ERROR)) {
+      // For the first statement of a function, this includes the function's comment.
+      const sinceLastStatement = text.slice(text.lastIndexOf(';\n', index) + 1, index) + handler;
+      if (!/\/\/ |\*\/\n/.test(sinceLastStatement))
+        offences.push(`${path}:${text.slice(0, index).split('\n').length}`);
+    }
+  expectNone(offences, 'log it with `bestEffort`, or say in a comment above why it does not matter');
+});
+
+/** The files of the server with an interval that is no task of a member, by reason. */
+const OWN_INTERVALS: Readonly<Record<string, readonly string[]>> = {
+  'the ticks of consensus': ['member/serving-member.ts', 'member/workers/child/running-worker.ts'],
+  'it belongs to one connection': [
+    'capabilities/queues/streams/question-streams.ts',
+    'capabilities/zookeeper/connection/client-connection.ts',
+    'embedded/open-observer.ts',
+  ],
+  'it belongs to one reign or upgrade of PostgreSQL': [
+    'capabilities/postgres/replication/reign.ts',
+    'capabilities/postgres/replication/wal-pacer.ts',
+    'capabilities/postgres/roles/quorum-watch.ts',
+    'capabilities/postgres/roles/write-brake.ts',
+    'capabilities/postgres/upgrade/attempt.ts',
+  ],
+  'it belongs to one backup': [
+    'services/backup/repository/create-backup.ts',
+    'services/backup/repository/repository-lock.ts',
+    'services/backup/taking/backup-process.ts',
+    'services/backup/taking/backup-schedule.ts',
+  ],
+  'it belongs to a command': [
+    'capabilities/zookeeper/commands/zookeeper-client.ts',
+    'cli/client/commands/make-mirror.ts',
+    'terminal/process/stop-asked.ts',
+  ],
+};
+
+/** What a file does → what it should use. */
+const RAW_WAITS: readonly (readonly [RegExp, string])[] = [
+  [
+    /import (\{[^}]*\b(setTimeout|setInterval|scheduler)\b[^}]*\}|[^{;]+) from 'node:timers\/promises'/,
+    'sleep',
+  ],
+  [/(?<![\w.])setTimeout\((resolve|done)\b/, 'sleep'],
+  [/Promise\.race\(\[[^;]*\bsleep\(/, 'withTimeout'],
+];
+
+test('the server, the runtime and the library wait in the shared ways', () => {
+  const offences: string[] = [];
+  const withInterval: string[] = [];
+  for (const { path, text } of shipped) {
+    const [, name, place] = /^packages\/(server|runtime|library)\/src\/(.*)/.exec(path) ?? [];
+    if (place === undefined) continue;
+    for (const [pattern, instead] of RAW_WAITS) if (pattern.test(text)) offences.push(`${path} → ${instead}`);
+    if (name === 'server' && /(?<![\w.])setInterval\(/.test(text)) withInterval.push(place);
+  }
+  expectNone(offences, 'use what follows each name, from runtime/src/time/waiting.ts');
+  const allowed = Object.values(OWN_INTERVALS).flat();
+  assert.deepEqual(withInterval.sort(), allowed.sort(), 'use `host.tasks.every`, or update OWN_INTERVALS');
+});

@@ -5,8 +5,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { API_PATH } from '@synod/dashboard/api/calls.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { CLUSTER_QUESTION } from '../../runtime/src/transport/cluster-question.ts';
-import { inTime } from '../../server/src/capabilities/postgres/waiting/changes.ts';
 import { issue } from '../../server/src/member/managed/authority.ts';
 import { DAY_MS } from '../../server/src/member/managed/limits.ts';
 import { MemberHome } from '../../server/src/member/managed/member-home.ts';
@@ -47,7 +47,7 @@ export class OldDisk {
     const outcomes: Outcome[] = [];
     const attempt = async (owner: string, what: string, work: Promise<unknown>): Promise<void> => {
       // Silence is not a refusal.
-      const refusal = await inTime(
+      const refusal = await withTimeout(
         work.then(() => undefined, String),
         TRY_MS,
         what,

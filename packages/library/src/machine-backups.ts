@@ -56,6 +56,7 @@ export async function writeBackup(
     await syncPath(dirname(path));
     return { index: image.index, bytes };
   } catch (cause) {
+    // The first error is the one to report.
     await rm(part).catch(() => undefined);
     if (cause instanceof SynodError || signal?.aborted) throw cause;
     throw new InvalidError(

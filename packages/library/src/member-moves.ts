@@ -5,12 +5,14 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { ignoreTimeout } from '@synod/coordination/waiting/waits.ts';
 import { addressOf, isSecureUrl } from '@synod/network/sockets/socket-url.ts';
 import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import { markOutdated, OUTDATED_MARK } from '@synod/runtime/start/damage.ts';
 import { askAll } from '@synod/runtime/start/join-cluster.ts';
 import { JOIN_PACES } from '@synod/runtime/start/limits.ts';
 import { StartFailure } from '@synod/runtime/start/start-failure.ts';
+import { UNREF } from '@synod/runtime/time/waiting.ts';
 import { runsAt } from '@synod/runtime/transport/ask-member.ts';
 import type { ListedMember } from '@synod/runtime/transport/cluster-question.ts';
 import { TRANSPORT_TIMING } from '@synod/runtime/transport/limits.ts';
@@ -152,10 +154,9 @@ export class MemberMoves {
       .filter((url) => url !== this.ownUrl && this.canDial(url) && !this.asking.has(url))
       .map((url) => this.ask(url));
     const { promise, resolve } = Promise.withResolvers<void>();
-    const late = setTimeout(resolve, config.electionTimeoutMs).unref();
     for (const question of questions) void question.then((hasAnswered) => hasAnswered && resolve());
     void Promise.all(questions).then(() => resolve());
-    return promise.finally(() => clearTimeout(late));
+    return UNREF.withTimeout(promise, config.electionTimeoutMs, 'the search').catch(ignoreTimeout);
   }
 
   /** @returns whether a member of this cluster has answered */

@@ -1,6 +1,5 @@
 /** The object that `replicate()` returns: it ticks the member, and stands between it and the application's listeners and jobs. */
 
-import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { type Observer, memberId as toMemberId } from '@synod/consensus';
 import { isSecureUrl } from '@synod/network/sockets/socket-url.ts';
@@ -9,6 +8,7 @@ import { replicaObserver } from '@synod/runtime/log/replica-log.ts';
 import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
 import { CLOCK } from '@synod/runtime/time/runtime.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { checkChoice } from '@synod/sdk/argument-checks.ts';
 import { type Cancellable, orAborted } from '@synod/sdk/cancellation.ts';
 import { InvalidError } from '@synod/sdk/errors.ts';
@@ -284,13 +284,12 @@ export class ReplicatedMember<Command, Result, Query, Answer>
   }
 
   /** A restore needs an index above 0. Multi-Paxos confirms reads before its first entry, which is a member's announcement. */
-  private async image(stale: boolean): Promise<MachineImage> {
-    for (;;) {
+  private image(stale: boolean): Promise<MachineImage> {
+    const attempt = async () => {
       const image = await this.member.image({ stale });
-      if (stale || image.index > 0) return image;
-      await image.end();
-      await delay(this.home.config.electionTimeoutMs / TICKS_PER_ELECTION);
-    }
+      return stale || image.index > 0 ? image : void (await image.end());
+    };
+    return pollUntil(attempt, { everyMs: this.home.config.electionTimeoutMs / TICKS_PER_ELECTION });
   }
 
   /** @throws ClosedError */

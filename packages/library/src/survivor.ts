@@ -5,7 +5,6 @@
 
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
 import {
   decodeEnvelope,
   describeJournalError,
@@ -30,6 +29,7 @@ import { askAll } from '@synod/runtime/start/join-cluster.ts';
 import { JOIN_PACES } from '@synod/runtime/start/limits.ts';
 import { StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { hasRecords } from '@synod/runtime/start/taken-part.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import type { ListedMember } from '@synod/runtime/transport/cluster-question.ts';
 import { InvalidError, OutcomeUnknownError } from '@synod/sdk/errors.ts';
 import { decodeBody } from './machine/entries.ts';
@@ -190,18 +190,21 @@ async function runAlone(home: MachineHome, identity: MemberIdentity): Promise<vo
   const member = home.member(identity);
   await member.open();
   const timer = setInterval(() => member.tick(), tickMs);
-  try {
-    for (; ; await delay(tickMs)) {
-      member.refuseIfEnded();
-      if (member.state.whyUnusable !== undefined) throw unfit(member.state.whyUnusable);
-      // Its announcement of this start comes after all that the journal had.
-      if (member.knownLife(member.id) !== member.replica!.status().life) continue;
-      try {
-        return await member.membership!.removeOthers();
-      } catch (error) {
-        if (!(error instanceof OutcomeUnknownError)) throw error;
-      }
+  const removeOthers = async (): Promise<boolean> => {
+    member.refuseIfEnded();
+    if (member.state.whyUnusable !== undefined) throw unfit(member.state.whyUnusable);
+    // Its announcement of this start comes after all that the journal had.
+    if (member.knownLife(member.id) !== member.replica!.status().life) return false;
+    try {
+      await member.membership!.removeOthers();
+      return true;
+    } catch (error) {
+      if (error instanceof OutcomeUnknownError) return false;
+      throw error;
     }
+  };
+  try {
+    await pollUntil(removeOthers, { everyMs: tickMs });
   } finally {
     clearInterval(timer);
     await member.close();

@@ -187,7 +187,9 @@ function pemOf(name: string, given: string | undefined): () => Buffer | undefine
   return () => {
     try {
       content = readFileSync(given);
-    } catch {}
+    } catch {
+      // The file may be missing while it is replaced, so its last content stays.
+    }
     return content;
   };
 }

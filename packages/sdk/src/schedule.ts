@@ -291,6 +291,7 @@ export class Schedule implements AsyncDisposable {
       const other = fleet.get(this.key(part));
       if (other === undefined || other.revision <= startedAt || told.has(other.value)) continue;
       told.add(other.value);
+      // If this fails, only the other process misses its warning.
       if (part === 'pattern') put(this.requests, this.key('rival'), pattern, {}).catch(() => undefined);
       process.emitWarning(
         `The schedule '${this.name}' has the pattern '${pattern}' here, and '${other.value}' in another process. ` +

@@ -4,9 +4,9 @@
  */
 import { majoritySize } from '@synod/consensus';
 import type { ClusterTime } from '../state/cluster-time.ts';
+import { rethrowBug } from '../waiting/tasks.ts';
 import type { ControlPorts } from './ports.ts';
 import { question } from './questions.ts';
-import { rethrowBug } from './task.ts';
 
 /** Clocks of synchronised machines differ by milliseconds. */
 export const CLOCK_ERROR_MS_MAX = 5_000;

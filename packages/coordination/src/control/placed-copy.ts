@@ -4,8 +4,8 @@ import { placementsModule } from '../groups/placements-module.ts';
 import type { CoordinationMember } from '../member/coordination-member.ts';
 import { nextCopyStep, type OwnCopy, type OwnCopyStep } from '../service/copy-steps.ts';
 import type { CoordinationService } from '../service/service-api.ts';
+import { rethrowBug } from '../waiting/tasks.ts';
 import { type ControlLog, type ControlRuntime, submit } from './ports.ts';
-import { rethrowBug } from './task.ts';
 
 export interface CopyPorts extends Pick<ControlRuntime, 'sleep' | 'inBackground'> {
   readonly name: string;

@@ -70,6 +70,7 @@ export class Placer {
     if (step.kind === 'handOver') {
       const { name, from, to, reason } = step;
       log.info('moves the leader of a group', { group: name, from: nameOf(from), to: nameOf(to), reason });
+      // The next look shows whether the leader has moved.
       await members.ask(from, HAND_OVER, { name, to: memberId(to) }).catch(() => {});
     } else if (step.kind !== 'wait') {
       if (step.kind === 'move') assertMove(step, view);

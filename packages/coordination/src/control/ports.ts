@@ -5,6 +5,7 @@ import type { CoordinationMember } from '../member/coordination-member.ts';
 import type { CoordinationService, ServiceFailure } from '../service/service-api.ts';
 import { MEMBER_CALLER } from '../state/caller.ts';
 import { FINISH_UPGRADE } from '../versions/versions-module.ts';
+import type { WaitClock, Waits } from '../waiting/waits.ts';
 import type { MemberCopies } from './copy-facts.ts';
 import type { MemberQuestions } from './questions.ts';
 
@@ -14,18 +15,8 @@ export interface ControlLog {
   error(message: string, facts?: Readonly<Record<string, unknown>>): void;
 }
 
-export interface ControlRuntime {
-  /** Monotonic. */
-  nowMs(): number;
-  /** Since 1970. It may be wrong, so it orders nothing. */
-  wallClockMs(): number;
-  /** Does not keep the process alive. */
-  sleep(milliseconds: number): Promise<void>;
-  /** In [0, 1). */
-  random(): number;
-  /** For work that nobody awaits. If it rejects, the member stops. */
-  inBackground(work: Promise<unknown>): void;
-}
+/** No wait keeps the process alive. */
+export interface ControlRuntime extends WaitClock, Waits {}
 
 /** For one start of a member. */
 export interface ControlPorts extends ControlRuntime {

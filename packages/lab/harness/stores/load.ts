@@ -2,7 +2,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually, until } from '@synod/network/test/until.ts';
-import { inTime } from '../../../server/src/capabilities/postgres/waiting/changes.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { Access, Addresses } from '../everything-on.ts';
 import { CONSUL_KEYS } from './consul.ts';
 import { PUBLISHES, UPLOAD_EVENTS } from './fan-out.ts';
@@ -129,7 +129,7 @@ export class Writer {
     at?: Addresses,
   ): Promise<Result> {
     const attempt = async () => ({
-      result: await this.connected((client) => inTime(use(client), READ_TIMEOUT_MS, what), at),
+      result: await this.connected((client) => withTimeout(use(client), READ_TIMEOUT_MS, what), at),
     });
     return (await eventually(`${this.store.name} are ${what}`, attempt, PATIENCE)).result;
   }
@@ -174,7 +174,7 @@ export class Writer {
 
   /** `dice` chooses the kind of write. A retry has the same kind and another item, since a write without an answer may still take effect. */
   private async write(client: StoreClient, dice: number): Promise<void> {
-    const timely = <Result>(call: Promise<Result>) => inTime(call, WRITE_TIMEOUT_MS, 'a write');
+    const timely = <Result>(call: Promise<Result>) => withTimeout(call, WRITE_TIMEOUT_MS, 'a write');
     const anyItem = () => this.names.splice(randomInt(this.names.length || 1), 1)[0];
     if (dice === 0 && (client.take ?? client.delete) !== undefined) {
       const name = client.take === undefined ? anyItem() : await timely(client.take());

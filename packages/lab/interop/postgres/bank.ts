@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { inTime } from '../../../server/src/capabilities/postgres/waiting/changes.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { SqlConnection } from '../../../server/src/capabilities/postgres/wire/sql-connection.ts';
 import { connect, eventually, type PostgresCluster, valueAt } from './cluster.ts';
 
@@ -104,9 +104,9 @@ export class Bank {
         connection ??= await connect(members[at++ % members.length]!.url, {
           synchronous_commit: ['off', 'on', 'local', 'off'][place % 4]!,
         });
-        await inTime(this.transfer(connection), ATTEMPT_MS, 'a transfer');
+        await withTimeout(this.transfer(connection), ATTEMPT_MS, 'a transfer');
         await sleep(PAUSE_MS);
-        await inTime(this.read(connection), ATTEMPT_MS, 'a read');
+        await withTimeout(this.read(connection), ATTEMPT_MS, 'a read');
       } catch (error) {
         this.errors.push((error as Error).message);
         connection?.close();

@@ -133,6 +133,7 @@ export class Application {
     const first = await next();
     const { streams } = this;
     const end = async (): Promise<void> => {
+      // Nobody wants the rest of this snapshot, or its error.
       if (streams.delete(end)) await source.return(undefined).catch(() => undefined);
     };
     streams.add(end);

@@ -131,6 +131,7 @@ export class MachineCalls {
     const { answer, confirmed } = await state.read(async () => {
       this.refuseToRead(isStale);
       const answer = (async () => state.values.answerOf(await state.application.machine.read(query)))();
+      // The caller gets the error later, from `answer`.
       await answer.catch(() => undefined);
       return { answer, confirmed: isStale ? undefined : this.confirmation() };
     });

@@ -54,6 +54,7 @@ export function paced(
     },
     close() {
       isClosed = true;
+      // An image that did not open has nothing to end.
       opening.then(
         ({ end }) => end(),
         () => undefined,

@@ -287,6 +287,7 @@ export class UserMachine implements AsyncStateMachine {
     await this.lastJob;
     this.commitSoon();
     await Promise.allSettled([this.lastJob, ...this.reads]);
+    // A state that was not written is replayed from the log.
     await this.writing.catch(() => undefined);
     await this.application.close();
   }

@@ -162,6 +162,7 @@ export class WatchedDiskMachine
     return this.really('close', async () => {
       if (!this.isOpen) return;
       this.isOpen = false;
+      // A real member ignores these errors too.
       for (const stream of this.streams.keys()) await stream.return(undefined).catch(() => undefined);
       this.streams.clear();
       await this.machine.close?.();

@@ -10,6 +10,7 @@ export async function addressTowards(urls: readonly string[]): Promise<string | 
     for (const { address, family } of await addressesOf(hostOf(url)).catch(() => [])) {
       const socket = createSocket(family === 6 ? 'udp6' : 'udp4');
       socket.connect(portOf(url), address);
+      // Without a route to this address, the next one is tried.
       const own = await once(socket, 'connect').then(
         () => socket.address().address,
         () => undefined,

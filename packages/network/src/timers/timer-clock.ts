@@ -34,6 +34,7 @@ export const SYSTEM_CLOCK: TimerClock = {
   defer: (job) => {
     setImmediate(job);
   },
+  // It rejects only when the signal fires.
   pause: (delayMs, signal) => delay(timerMs(delayMs), undefined, { signal }).catch(() => undefined),
   awaited: (work) => work,
 };

@@ -1,10 +1,10 @@
 /** How a new member learns its identity: it asks the members of the cluster that it was added to. */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { ProtocolName } from '@synod/consensus';
 import { addressOf } from '@synod/network/sockets/socket-url.ts';
 import { SecureDialer } from '@synod/network/tls/secure-dialer.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { Log } from '../log/log.ts';
+import { pollUntil } from '../time/waiting.ts';
 import { askCluster } from '../transport/ask-cluster.ts';
 import type { ClusterFacts, ListedMember } from '../transport/cluster-question.ts';
 import type { PeerAddress } from '../transport/dial-peer.ts';
@@ -41,8 +41,7 @@ export async function joinCluster(
       '--initial-cluster names no other member, so there is none to ask about the existing cluster. Add the existing members to it.',
     );
   log.info('joining a cluster', { asking: urls });
-  const begunMs = performance.now();
-  for (;;) {
+  const attempt = async (waitedMs: () => number) => {
     const round = await askAll(urls, config.peerTls, paces.answerMs, config.tenant);
     const clusters = new Set(round.told.map(({ clusterId }) => clusterId));
     if (clusters.size > 1)
@@ -51,14 +50,14 @@ export async function joinCluster(
       );
     const self = ownPlace(round.told, config.advertisePeerUrls);
     if (self !== undefined) return identityAt(self.facts, self.member, config);
-    const passedMs = performance.now() - begunMs;
-    if (round.told.length > 0 && passedMs > paces.unknownMaxMs) throw notAdded(round.told[0]!, config);
-    if (passedMs > paces.silenceMaxMs)
+    if (round.told.length > 0 && waitedMs() > paces.unknownMaxMs) throw notAdded(round.told[0]!, config);
+    if (waitedMs() > paces.silenceMaxMs)
       throw new StartFailure(
         `cannot fetch cluster info from peer urls: could not retrieve cluster information from the given URLs (${round.failures.join('; ')}). One of the members that --initial-cluster names must run and be reachable.`,
       );
-    await delay(paces.pauseMs);
-  }
+    return undefined;
+  };
+  return await pollUntil(attempt, { everyMs: paces.pauseMs });
 }
 
 export async function askAll(

@@ -1,14 +1,13 @@
 /** Time, chance and failure on Node, for the engine and for the pure code that operates the cluster. */
-import { setTimeout as delay } from 'node:timers/promises';
 import { AssertionFailure, type Clock } from '@synod/consensus';
 import type { ControlRuntime } from '@synod/coordination/control/ports.ts';
 import { atTurnEnd } from '@synod/network/timers/turn-end.ts';
 import { SPARE_TIME } from './spare-time.ts';
+import { UNREF } from './waiting.ts';
 
 export const NODE_RUNTIME: ControlRuntime = {
-  nowMs: () => performance.now(),
+  ...UNREF,
   wallClockMs: () => Date.now(),
-  sleep: (milliseconds) => delay(Math.max(0, milliseconds), undefined, { ref: false }),
   random: Math.random,
   inBackground: (work) => void work.catch(crash),
 };

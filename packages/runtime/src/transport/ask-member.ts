@@ -18,6 +18,7 @@ export async function runsAt(
   { clusterId, id, dialer, timeoutMs }: WantedMember,
 ): Promise<boolean> {
   const signal = AbortSignal.timeout(timeoutMs);
+  // A member that is down is a usual answer.
   const socket = await dialPeer(address, dialer, signal).catch(() => undefined);
   if (socket === undefined) return false;
   let answer = Buffer.alloc(0);

@@ -5,6 +5,7 @@
  */
 import type { Socket } from 'node:net';
 import { type GroupNumber, type Lane, lengthOfAll } from '@synod/consensus';
+import { Backoff } from '@synod/coordination/waiting/waits.ts';
 import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import { handshakeFailure } from '@synod/network/tls/handshake-failure.ts';
@@ -325,7 +326,5 @@ export function reconnectDelayMs(
   random: number,
   timing: Pick<TransportTiming, 'reconnectFirstMs' | 'reconnectLastMs'>,
 ): number {
-  // Limit the exponent: 2^30 exceeds any configured delay, and an unlimited power would end in Infinity.
-  const doubled = timing.reconnectFirstMs * 2 ** Math.min(failures, 30);
-  return Math.min(doubled, timing.reconnectLastMs) * (1 + random / 4);
+  return Backoff.pauseMs(timing.reconnectFirstMs, timing.reconnectLastMs, failures + 1) * (1 + random / 4);
 }

@@ -42,6 +42,7 @@ export class ReserveFile {
   async adjust(freeBytes: number, floorBytes: number, mayGrow: boolean): Promise<boolean> {
     const wanted = reserveBytesOf(floorBytes);
     const half = Math.floor(wanted / 2);
+    // The file may not exist yet.
     this.sizeBytes ??= (await stat(this.path).catch(() => undefined))?.size ?? 0;
     const { sizeBytes, wasFull } = this;
     this.wasFull = freeBytes < wanted / 8;

@@ -6,8 +6,9 @@
 import { type ChildProcess, type IOType, type SpawnOptions, spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readdirSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { setTimeout as delay } from 'node:timers/promises';
+import { ignoreTimeout } from '@synod/coordination/waiting/waits.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
+import { UNREF } from '@synod/runtime/time/waiting.ts';
 
 const LAST_WORDS_MS = 500;
 
@@ -53,7 +54,7 @@ export async function endOfChild(child: ChildProcess, log: Log): Promise<string>
   const written = new Promise((closed) => lines.on('close', closed));
   const how = await ending;
   // A program that it has started may keep the pipe open.
-  await Promise.race([written, delay(LAST_WORDS_MS, undefined, { ref: false })]);
+  await UNREF.withTimeout(written, LAST_WORDS_MS, 'the last words').catch(ignoreTimeout);
   child.stderr.destroy();
   return how + firstError;
 }

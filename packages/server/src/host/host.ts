@@ -5,6 +5,7 @@ import type { CoordinationMember, RangeQuery } from '@synod/coordination';
 import type { MemberQuestions } from '@synod/coordination/control/questions.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import type { ClusterTime } from '@synod/coordination/state/cluster-time.ts';
+import type { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
 import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { Admission } from '../base/admission/admission.ts';
@@ -58,6 +59,8 @@ export interface BasicHost {
   readonly disk: HostDisk;
   readonly health: Pick<ClusterHealth, 'diskTrouble'>;
   readonly log: Log;
+  /** Runs what repeats for as long as the member runs, and lists it for `synod debug`. The member stops it. */
+  readonly tasks: Tasks;
   /** Takes each change that a client has asked for, and each failed sign-in. Undefined: there is no audit log. */
   readonly audit: Audit | undefined;
   /** For the capability's own metrics, which appear on the member's metrics page. */

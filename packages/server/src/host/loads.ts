@@ -5,9 +5,9 @@ import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { AdmissionFigures } from '../base/admission/admission.ts';
 import type { LoadTables } from '../base/admission/lanes.ts';
 import { atOnce } from '../base/admission/long-answers.ts';
+import { answerOrNothing } from './answer-or-nothing.ts';
 import { type HealthFinding, warning } from './health.ts';
 import type { BasicHost } from './host.ts';
-import { inTime } from './in-time.ts';
 
 /** Health warns of the refusals of the last 60 to 70 seconds. */
 const SAMPLE_MS = 10_000;
@@ -19,7 +19,7 @@ export interface LoadSource {
   load(): Promise<LoadTables>;
 }
 
-type OwnParts = Pick<BasicHost, 'admission' | 'passwords' | 'listeners' | 'metrics' | 'checks'>;
+type OwnParts = Pick<BasicHost, 'admission' | 'passwords' | 'listeners' | 'metrics' | 'checks' | 'tasks'>;
 type Refused = Readonly<Record<'requests' | 'connections', number>>;
 
 export class Loads {
@@ -30,7 +30,7 @@ export class Loads {
   private readonly samples: Refused[] = [{ requests: 0, connections: 0 }];
   private refusedByThreads = 0;
 
-  constructor(own: OwnParts, stopped: AbortSignal) {
+  constructor(own: OwnParts) {
     const { metrics, admission, passwords, listeners, checks } = own;
     this.own = own;
     addFigures(metrics, () => admission.figures);
@@ -45,8 +45,7 @@ export class Loads {
       () => listeners.connections.refusedCount,
     );
     checks.ofMember.push(() => this.findings());
-    const timer = setInterval(() => void this.sample(), SAMPLE_MS).unref();
-    stopped.addEventListener('abort', () => clearInterval(timer));
+    own.tasks.every('count refused requests', SAMPLE_MS, () => this.sample());
   }
 
   /** Call it once for a thread. Its metrics get the name as the label `thread`. */
@@ -56,7 +55,7 @@ export class Loads {
     addFigures(families, () => figures!);
     this.threads.set(source, 0);
     const isReported = async (): Promise<boolean> => {
-      const reported = await inTime(source.figures());
+      const reported = await answerOrNothing(source.figures());
       figures = reported ?? figures;
       return reported !== undefined;
     };
@@ -72,14 +71,14 @@ export class Loads {
 
   /** One for each thread that answers. */
   async tables(): Promise<LoadTables[]> {
-    const others = await Promise.all(Array.from(this.threads.keys(), (one) => inTime(one.load())));
+    const others = await Promise.all(Array.from(this.threads.keys(), (one) => answerOrNothing(one.load())));
     return [this.own.admission.load(), ...others.filter((tables) => tables !== undefined)];
   }
 
   private async refused(): Promise<Refused> {
     const { threads, own } = this;
     const ask = async (source: LoadSource): Promise<void> => {
-      const figures = await inTime(source.figures());
+      const figures = await answerOrNothing(source.figures());
       if (figures === undefined) return;
       this.refusedByThreads += Math.max(0, refusalsIn(figures) - threads.get(source)!);
       threads.set(source, refusalsIn(figures));

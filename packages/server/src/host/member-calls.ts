@@ -3,12 +3,13 @@
  * JSON with the name and the input, and a line of JSON back.
  */
 
-import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { assert, memberId } from '@synod/consensus';
 import type { MemberQuestions, Question } from '@synod/coordination/control/questions.ts';
+import { ignoreTimeout } from '@synod/coordination/waiting/waits.ts';
 import { crashOnBug } from '@synod/runtime/time/runtime.ts';
+import { UNREF } from '@synod/runtime/time/waiting.ts';
 import type { MemberStreams } from '../engine/groups/groups-api.ts';
 
 /** The number is the version of the format. Questions and their fields may be added without a new one. */
@@ -47,17 +48,15 @@ export class MemberCalls implements MemberQuestions {
     { name, timeoutMs }: Question<Input, Output>,
     input: Input,
   ): Promise<Output> {
-    // The timer must end with the question, because it keeps the reply in memory.
-    const timeout = new AbortController();
-    const timer = setTimeout(
-      () => timeout.abort(),
-      timeoutMs + this.streams.travelMs(memberId(member)),
-    ).unref();
-    const late = timeout.signal;
-    const reply = await Promise.race([
-      member === this.self ? this.answer(name, input) : this.askPeer(member, [name, input], late),
-      once(late, 'abort').then((): Reply => ({ error: `no answer within ${timeoutMs / 1000} s` })),
-    ]).finally(() => clearTimeout(timer));
+    const late = new AbortController();
+    const asked =
+      member === this.self ? this.answer(name, input) : this.askPeer(member, [name, input], late.signal);
+    const patienceMs = timeoutMs + this.streams.travelMs(memberId(member));
+    const reply = await UNREF.withTimeout(asked, patienceMs, name).catch(ignoreTimeout);
+    if (reply === undefined) {
+      late.abort();
+      throw new Error(`no answer within ${timeoutMs / 1000} s`);
+    }
     if ('error' in reply) throw new Error(reply.error);
     return reply.output as Output;
   }

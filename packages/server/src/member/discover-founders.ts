@@ -3,7 +3,6 @@
  * until enough members have. The first ones to register are the founders.
  */
 import { readFileSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { assert } from '@synod/consensus';
@@ -14,6 +13,7 @@ import type { Log } from '@synod/runtime/log/log.ts';
 import type { FoundedCluster } from '@synod/runtime/start/founding-ids.ts';
 import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
 import { ConfigurationFault, StartFailure } from '@synod/runtime/start/start-failure.ts';
+import { backoff, sleep } from '@synod/runtime/time/waiting.ts';
 import { ConfigFailure } from '../base/flags/config-problem.ts';
 import { type FounderRegistration, Registry } from '../engine/discovery/registry.ts';
 import type { DiscoveryConfig, MemberConfig } from '../host/member-config.ts';
@@ -56,21 +56,21 @@ export async function discoverFounders(
   signal.addEventListener('abort', close);
   const search = new Search(config, discovery, new Registry(client, discovery.token), log);
   try {
-    let delayMs = paces.retryFirstMs;
+    const pauses = backoff(paces.retryFirstMs, paces.retryLastMs);
     for (;;) {
       if (signal.aborted) throw new StartFailure('it was asked to stop before its founders were known');
       try {
         const step = await search.step();
         if (step.kind === 'found') return identityOf(step.founders, config, discovery);
-        delayMs = paces.retryFirstMs;
+        pauses.reset();
         if (step.kind === 'waits') await search.registry.change(step.revision, signal);
       } catch (error) {
         if (!(error instanceof CallFailure)) throw error;
         if (FINAL.has(error.status.code)) throw refusal(error, discovery, search.registry);
         if (signal.aborted) continue;
+        const delayMs = pauses.next();
         log.warn(`the discovery service cannot be asked: ${error.message}`, { 'next-try-ms': delayMs });
-        await delay(delayMs, undefined, { signal }).catch(() => {});
-        delayMs = Math.min(2 * delayMs, paces.retryLastMs);
+        await sleep(delayMs, signal);
       }
     }
   } finally {

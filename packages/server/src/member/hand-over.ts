@@ -1,6 +1,6 @@
 /** What a stopping member or worker does with the groups that it leads. */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Replica } from '@synod/consensus';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import type { Host } from '../host/host.ts';
 import { HANDOVER_TIMEOUT_MS, STOP_POLL_MS } from './limits.ts';
 
@@ -20,7 +20,6 @@ export async function handOver(
 }
 
 /** Waits until a condition holds, or for this long. */
-export async function within(milliseconds: number, holds: () => boolean): Promise<void> {
-  const deadline = performance.now() + milliseconds;
-  while (!holds() && performance.now() < deadline) await delay(STOP_POLL_MS);
+export async function within(timeoutMs: number, holds: () => boolean): Promise<void> {
+  await pollUntil(holds, { everyMs: STOP_POLL_MS, timeoutMs });
 }

@@ -7,8 +7,10 @@ import {
   ClusterClock,
   DOUBT_MS_MAX,
 } from '@synod/coordination/control/cluster-clock.ts';
+import { bestEffort } from '@synod/coordination/waiting/tasks.ts';
 import { durationText } from '@synod/dashboard/text/quantities.ts';
 import { replaceFile } from '@synod/network/files/durable-files.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
 import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
 import { type HealthFinding, warning } from '../host/health.ts';
 
@@ -19,14 +21,16 @@ const UNREMARKABLE_JUMP_MS = 24 * 3_600_000;
 
 export class MemberClock extends ClusterClock {
   private readonly path: string;
+  private readonly log: Log;
   private savedMs = Number.NEGATIVE_INFINITY;
   /** Resolves when no write is under way. */
   saved = Promise.resolve();
 
-  constructor(dataDirectory: string, ports: Pick<ClockPorts, 'members' | 'voters' | 'askMember'>) {
+  constructor(dataDirectory: string, log: Log, ports: Pick<ClockPorts, 'members' | 'voters' | 'askMember'>) {
     const path = join(dataDirectory, CLOCK_FILE);
     super({ ...NODE_RUNTIME, ...ports }, recordIn(path));
     this.path = path;
+    this.log = log;
   }
 
   override tick(): void {
@@ -40,7 +44,7 @@ export class MemberClock extends ClusterClock {
     if (record === undefined) return;
     this.savedMs = performance.now();
     const text = JSON.stringify({ version: 1, ...record });
-    this.saved = this.saved.then(() => replaceFile(path, text)).catch(() => {});
+    this.saved = this.saved.then(() => bestEffort(this.log, `write ${path}`, replaceFile(path, text)));
   }
 
   findings(): HealthFinding[] {

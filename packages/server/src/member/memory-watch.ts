@@ -3,6 +3,7 @@
  * writes in the whole cluster, until data is deleted or the member has more memory.
  */
 
+import { bestEffort } from '@synod/coordination/waiting/tasks.ts';
 import { bytesText } from '@synod/dashboard/text/quantities.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
 import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
@@ -143,7 +144,7 @@ export class MemoryWatch {
   }
 
   private async sampleAfter(collection: Collection, atMs: number): Promise<Sample> {
-    await this.parts.collectGarbage(collection).catch(() => {});
+    await bestEffort(this.parts.log, 'collect garbage', this.parts.collectGarbage(collection));
     this.samples = [];
     return await this.sample(atMs);
   }

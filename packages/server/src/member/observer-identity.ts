@@ -1,7 +1,6 @@
 /** How an observer gets its identity: it draws an id, and asks the members for the rest. */
 
 import { randomBytes } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Log } from '@synod/runtime/log/log.ts';
 import { Superseded } from '@synod/runtime/start/damage.ts';
 import {
@@ -13,6 +12,7 @@ import { askAll } from '@synod/runtime/start/join-cluster.ts';
 import { JOIN_PACES, type JoinPaces } from '@synod/runtime/start/limits.ts';
 import { ConfigurationFault, StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { journalFiles } from '@synod/runtime/start/taken-part.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import type { MemberConfig } from '../host/member-config.ts';
 import type { MemberStorage } from './storage.ts';
 
@@ -51,8 +51,8 @@ export async function newObserver(
 ): Promise<MemberIdentity> {
   const { urls } = config.observe!;
   log.info('asking for the cluster to observe', { asking: urls });
-  const deadlineMs = performance.now() + paces.silenceMaxMs;
-  for (let round = 1; ; round++) {
+  let round = 0;
+  const attempt = async (waitedMs: () => number): Promise<MemberIdentity | undefined> => {
     const given = await askAll(urls, config.peerTls, paces.answerMs);
     const { told } = given.told.length > 0 ? given : await askAll(knownUrls, config.peerTls, paces.answerMs);
     if (new Set(told.map(({ clusterId }) => clusterId)).size > 1)
@@ -67,10 +67,11 @@ export async function newObserver(
       facts === undefined
         ? `no member answers (${given.failures.join('; ')}). Give --observe the peer URLs that \`synod member list\` shows, with https:// if they have it. An address for clients, or that of another observer, does not work.`
         : 'the cluster takes no observers yet. It needs a quorum, and this release on all members: see `synod health`.';
-    if (stopping?.aborted || performance.now() > deadlineMs) throw new StartFailure(obstacle);
-    if (round === ROUNDS_TO_WARNING) log.warn(`keeps asking, but ${obstacle}`);
-    await delay(paces.pauseMs);
-  }
+    if (stopping?.aborted || waitedMs() > paces.silenceMaxMs) throw new StartFailure(obstacle);
+    if (++round === ROUNDS_TO_WARNING) log.warn(`keeps asking, but ${obstacle}`);
+    return undefined;
+  };
+  return await pollUntil(attempt, { everyMs: paces.pauseMs });
 }
 
 /** An observer raises no alarm for the cluster, and compares its data only with its parent's. */

@@ -67,12 +67,12 @@ export class ReleaseTrial {
     if (performance.now() - this.savedMs >= SAVE_MS) this.save();
   }
 
-  /** A failure only makes the trial longer. */
   save(): void {
     const { running, machine, before, ranMs, path } = this;
     if (running === undefined || machine.clusterVersion === machine.modules.version) return;
     this.savedMs = performance.now();
     const text = JSON.stringify({ version: 1, ...before, life: running.life, ranMs });
+    // A failure only makes the trial longer.
     this.saved = this.saved.then(() => replaceFile(path, text)).catch(() => {});
   }
 

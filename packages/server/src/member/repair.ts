@@ -1,7 +1,6 @@
 /** A damaged member's part in a repair: it asks the others, and sets files aside only after a quorum has agreed. */
 
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { describeDiskError } from '@synod/consensus';
 import { replacementIn } from '@synod/coordination';
 import type { RepairRequest } from '@synod/coordination/control/grant-repair.ts';
@@ -14,6 +13,7 @@ import { JOIN_PACES, type JoinPaces } from '@synod/runtime/start/limits.ts';
 import { StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { takeDirectories } from '@synod/runtime/start/taken-directories.ts';
 import { toDiskError } from '@synod/runtime/storage/disk-error.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { askCluster } from '@synod/runtime/transport/ask-cluster.ts';
 import type { ClusterFacts, ListedMember } from '@synod/runtime/transport/cluster-question.ts';
 import { TRANSPORT_TIMING } from '@synod/runtime/transport/limits.ts';
@@ -86,8 +86,7 @@ async function awaitGrant(
   const { clusterId, memberId } = identity;
   const request = { clusterId, memberId, needsNewId: damage.part === 'journal' };
   const obstacles = new Map(otherUrls(identity, parts).map((url) => [url, '']));
-  const deadlineMs = performance.now() + paces.silenceMaxMs;
-  do {
+  const askEach = async (): Promise<MemberIdentity | undefined> => {
     // One at a time, so that a second request does not overtake the first.
     for (const url of obstacles.keys()) {
       if (stopping.aborted) throw refusal(damage, 'it was asked to stop');
@@ -99,8 +98,10 @@ async function awaitGrant(
       else if (facts.repair.kind === 'never') throw refusal(damage, facts.repair.reason);
       else return { ...identity, memberId: facts.repair.memberId, acquaintances: facts.members };
     }
-    await delay(paces.pauseMs);
-  } while (performance.now() < deadlineMs);
+    return undefined;
+  };
+  const granted = await pollUntil(askEach, { everyMs: paces.pauseMs, timeoutMs: paces.silenceMaxMs });
+  if (granted !== undefined) return granted;
   const answers = [...obstacles].map(([url, obstacle]) => `${url}: ${obstacle}`).join('; ');
   throw refusal(
     damage,

@@ -1,7 +1,6 @@
 /** A member from its first tick to its last answer: its service, its capabilities, and its time. */
 
 import { type Duplex, duplexPair } from 'node:stream';
-import { setTimeout as delay } from 'node:timers/promises';
 import {
   assert,
   type GroupNumber,
@@ -21,12 +20,15 @@ import {
 import { TIME } from '@synod/coordination/control/cluster-clock.ts';
 import { type MemberControl, openControl } from '@synod/coordination/control/member-control.ts';
 import type { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
+import { Tasks } from '@synod/coordination/waiting/tasks.ts';
+import { ignoreTimeout } from '@synod/coordination/waiting/waits.ts';
 import { cannotListen } from '@synod/runtime/start/cannot-listen.ts';
 import { Damage } from '@synod/runtime/start/damage.ts';
 import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
 import type { PeerBook } from '@synod/runtime/start/peer-book.ts';
 import { StartFailure } from '@synod/runtime/start/start-failure.ts';
-import { CLOCK } from '@synod/runtime/time/runtime.ts';
+import { CLOCK, NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { PeerTransport } from '@synod/runtime/transport/peer-transport.ts';
 import { Admission } from '../base/admission/admission.ts';
 import type { DiskFloor } from '../base/disk/disk-floor.ts';
@@ -133,7 +135,6 @@ export class ServingMember {
   private readonly serving = Promise.withResolvers<void>();
   private readonly stopped = new AbortController();
   private timer: NodeJS.Timeout | undefined;
-  private endReminders: (() => void) | undefined;
   readonly memoryBytes = (): number => this.memory?.privateBytes ?? 0;
 
   constructor(parts: ServingMemberParts) {
@@ -285,8 +286,8 @@ export class ServingMember {
   }
 
   private makeClock(): MemberClock {
-    const { config, members, machine, observing } = this.parts;
-    return new MemberClock(config.dataDirectory, {
+    const { config, log, members, machine, observing } = this.parts;
+    return new MemberClock(config.dataDirectory, log, {
       members,
       voters: () => machine.directory.list().flatMap(({ id, isLearner }) => (isLearner ? [] : id)),
       askMember: observing && (() => this.health.uplink.ask(TIME, {})),
@@ -385,10 +386,11 @@ export class ServingMember {
       passwords: this.passwords,
       metrics: metrics.families,
       checks: new HealthChecks(),
+      tasks: new Tasks(NODE_RUNTIME, log),
     };
     return {
       ...loaded,
-      loads: new Loads(loaded, this.stopped.signal),
+      loads: new Loads(loaded),
       config,
       process: config.workers ? 'member' : undefined,
       service,
@@ -451,8 +453,8 @@ export class ServingMember {
     this.reportRole();
     this.member.begin();
     this.startTicks();
-    const { config, log, protocols } = this.parts;
-    this.endReminders = protocols.remindOfCertificates?.([config.clientTls, config.peerTls], log);
+    const { config, protocols } = this.parts;
+    protocols.remindOfCertificates?.([config.clientTls, config.peerTls], this.host);
   }
 
   private startTicks(): void {
@@ -539,7 +541,7 @@ export class ServingMember {
     const clientsGone = Promise.all(this.protocols.map((protocol) => protocol.shutDown?.()));
     await within(DRAIN_TIMEOUT_MS, () => this.member.service.pendingCount === 0);
     // Watches never end by themselves.
-    await Promise.race([clientsGone, delay(SHUTDOWN_TIMEOUT_MS)]);
+    await withTimeout(clientsGone, SHUTDOWN_TIMEOUT_MS, 'the open requests').catch(ignoreTimeout);
     if (this.parts.config.observe?.isTransient && this.member.observers!.isEnrolled) await this.leaveRoster();
     this.time.save();
     this.trial.save();
@@ -552,8 +554,8 @@ export class ServingMember {
   /** Ends now, in whatever state the member is. */
   async abandon(): Promise<void> {
     clearInterval(this.timer);
-    this.endReminders?.();
     this.stopped.abort();
+    this.host.tasks.stop();
     this.listeners.close();
     await Promise.all(this.protocols.map((protocol) => protocol.stop()));
     await this.ownGroups.close();

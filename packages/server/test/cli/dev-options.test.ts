@@ -1,7 +1,7 @@
 /** What follows from the options of `synod dev`: ports, directories, flags, and delays before restarts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RestartDelays } from '../../src/cli/dev/dev-member.ts';
+import { restartDelays } from '../../src/cli/dev/dev-member.ts';
 import { memberSpecs, startFlags } from '../../src/cli/dev/dev-options.ts';
 import { accepted } from '../config/read.ts';
 
@@ -68,10 +68,10 @@ test('synod start reads the members’ flags as one cluster', () => {
 });
 
 test('restarts after one second, later if the member keeps dying before it serves, at most after 30 seconds', () => {
-  const delays = new RestartDelays();
+  const delays = restartDelays();
   assert.deepEqual([delays.next(), delays.next(), delays.next()], [1_000, 2_000, 4_000]);
   for (let i = 0; i < 10; i++) delays.next();
   assert.equal(delays.next(), 30_000);
-  delays.served();
+  delays.reset();
   assert.equal(delays.next(), 1_000);
 });

@@ -62,7 +62,10 @@ test('the archive has every member that runs, and no secret, value or name of a 
     'auth enable',
   ])
     await asRoot(line);
-  const { log, metrics } = hosts.get('m1')!;
+  const { log, metrics, tasks } = hosts.get('m1')!;
+  let runs = 0;
+  tasks.every('fail once', 1, () => assert.ok(runs++ > 0, `bad key "${PLANTED}"`));
+  await until(() => runs > 1);
   metrics.fact('later_metric', 'A label that nobody has judged.', { tenant: PLANTED });
   log.warn(`cannot reach s3://key:${PLANTED}@bucket`, {
     error: `bad JSON "${PLANTED}"`,
@@ -83,10 +86,12 @@ test('the archive has every member that runs, and no secret, value or name of a 
     'member.cpuprofile',
     'metrics.prom',
     'settings.json',
+    'tasks.json',
     'version.json',
   ];
   assert.deepEqual([...files.keys()].sort(), [
     ...['m1', 'm2'].flatMap((member) => ofMember.map((name) => `${member}/${name}`)),
+    'm2/worker-1-tasks.json',
     'm2/worker-1.cpuprofile',
     'summary.json',
   ]);
@@ -94,6 +99,13 @@ test('the archive has every member that runs, and no secret, value or name of a 
   assert.equal(JSON.parse(files.get('m1/settings.json')!).laterSetting.bytes, '(hidden)');
   assert.match(files.get('m1/log.jsonl')!, /"request":"put \\"…\\", 10 bytes"/);
   assert.match(files.get('m2/metrics.prom')!, /^synod_admission_refusals_total\{reason="busy"\} 0$/m);
+  const taskIn = (file: string, name: string) =>
+    JSON.parse(files.get(file)!).find(({ task }: { task: string }) => task === name);
+  const { lastSuccess, lastError } = taskIn('m1/tasks.json', 'fail once');
+  assert.equal(lastError.message, 'bad key "…"');
+  assert.ok(Date.parse(lastSuccess) >= Date.parse(lastError.at));
+  assert.equal(taskIn('m1/tasks.json', 'exchange the history of backups').lastError, null);
+  assert.equal(taskIn('m2/worker-1-tasks.json', 'count refused requests').lastError, null);
   assert.ok(JSON.parse(files.get('m2/worker-1.cpuprofile')!).nodes.length > 0);
   assert.match(files.get('summary.json')!, /m3: It gave no report/);
   assert.match((await synod('root', `debug ${directory}/first.tar.gz`)).stderr, /name a new file/);

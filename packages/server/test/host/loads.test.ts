@@ -2,18 +2,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
+import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
 import { Admission } from '../../src/base/admission/admission.ts';
 import { HealthChecks } from '../../src/host/health.ts';
 import { Loads } from '../../src/host/loads.ts';
 
 test('refusals of all threads are counted, and health warns of them for a minute', async (t) => {
-  t.mock.timers.enable({ apis: ['setInterval'] });
+  t.mock.timers.enable({ apis: ['setTimeout'] });
   const [admission, ofThread] = [new Admission(), new Admission()];
   const [metrics, checks] = [new MetricFamilies(), new HealthChecks()];
   const connections = { refusedCount: 0 };
   const own = { admission, metrics, checks, passwords: { pace: {} }, listeners: { connections } };
-  const loads = new Loads(own as never, t.signal);
+  const loads = new Loads({ ...own, tasks: new Tasks(NODE_RUNTIME, { warn: assert.fail }) } as never);
   loads.add('second', { figures: async () => ofThread.figures, load: async () => ofThread.load() });
   const down = () => Promise.reject(new Error('down'));
   loads.add('third', { figures: down, load: down });

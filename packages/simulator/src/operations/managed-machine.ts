@@ -33,12 +33,12 @@ import { MemberRecovery } from '@synod/coordination/control/recovery/member-reco
 import type { RecoveryPorts } from '@synod/coordination/control/recovery/own-copies.ts';
 import type { GroupIdentity, RecoveryFacts } from '@synod/coordination/control/recovery/recovery-record.ts';
 import { CAPABILITY_FINDINGS } from '@synod/coordination/control/survey.ts';
-import { Tasks } from '@synod/coordination/control/task.ts';
 import {
   type ClusterSettings,
   type ClusterSetup,
   setupModule,
 } from '@synod/coordination/setup/setup-module.ts';
+import { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import { PilotingMember } from '../autopilot/piloting-member.ts';
 import { NO_WATCHER } from '../checkers/protocol-under-test.ts';
 import { WatchedCore } from '../checkers/watched-core.ts';

@@ -17,6 +17,7 @@ import type {
   ControlRuntime,
   OwnAccount,
 } from '@synod/coordination/control/ports.ts';
+import { type WaitClock, waitsOn } from '@synod/coordination/waiting/waits.ts';
 import { SimulatedMember } from '../members/simulated-member.ts';
 import { SimulatedQuestions } from '../members/simulated-questions.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
@@ -112,13 +113,18 @@ export class HostingMember extends SimulatedMember {
 
   /** `later` decides for how long it lasts. */
   protected runtime(later: SimulatedMember['later']): ControlRuntime {
-    return {
+    const clock: WaitClock = {
       nowMs: () => this.clock.nowMs(),
       wallClockMs: () => YEAR_2026_MS + this.around.queue.nowMs + this.wallClockAheadMs,
-      sleep: (milliseconds) => new Promise((resolve) => later(milliseconds, resolve)),
+      after(delayMs, job) {
+        let isDue = true;
+        later(delayMs, () => isDue && job());
+        return () => (isDue = false);
+      },
       random: () => this.random.next(),
       inBackground: this.hosted().time.watch,
     };
+    return { ...clock, ...waitsOn(clock) };
   }
 
   protected override createLife(parts: CoordinationMemberParts): CoordinationMember {

@@ -48,6 +48,7 @@ export interface StandingMember extends MemberFacts {
 
 /** Of all members, this one too. */
 export function standingsOf({ cluster, members }: ControlPorts): Promise<StandingMember[]> {
+  // A member that does not answer has no standing.
   const ask = (id: string) => members.ask(id, MANAGED.standing, {}).catch(() => undefined);
   return Promise.all(
     cluster.machine.directory.list().map(async (member) => ({ ...member, standing: await ask(member.id) })),

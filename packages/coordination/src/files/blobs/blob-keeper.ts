@@ -1,5 +1,6 @@
 /** The file store at one member: serves its users and the other members, and runs the tasks that keep blobs safe. */
 import { present } from '../../state/present.ts';
+import type { Tasks } from '../../waiting/tasks.ts';
 import type { BlobLayout, QuestionInput } from '../model/blob-upkeep.ts';
 import type { FileAccess } from '../model/file-access.ts';
 import type { FileQuestions } from '../model/file-questions.ts';
@@ -53,23 +54,30 @@ export class BlobKeeper implements FileAccess {
   }
 
   /** Runs the tasks for ever. Rejects only for a bug. */
-  async run(): Promise<void> {
+  async run(tasks?: Pick<Tasks, 'track'>): Promise<void> {
     const { life } = this;
     const copier = new BlobCopier(life);
     const patrol = new BlobPatrol(life);
+    const { roundMs, sweepMs } = life.ports.tuning;
+    /** Work that resolves to true goes on at once. Work that is refused tries again after the pause. */
+    const repeat = async (task: string, work: () => Promise<unknown>, pauseMs = roundMs): Promise<never> => {
+      for (;;)
+        if ((await (tasks?.track(task, work) ?? work()).catch(ignoreRefusal)) !== true)
+          await life.ports.sleep(pauseMs);
+    };
     await Promise.all([
-      this.repeat(() => life.shelf.measure()),
-      this.repeat(() => life.watch.probeAll()),
-      this.repeat(() => this.raiseFloor()),
-      this.repeat(() => copier.round()),
-      this.repeat(() => patrol.collect()),
-      this.repeat(() => patrol.checkSuspects()),
-      this.repeat(() => patrol.survey()),
-      this.repeat(() => patrol.scrub()),
-      this.repeat(() => followRoster(life)),
-      this.repeat(() => planCopies(life)),
-      this.repeat(() => sweepExpired(life), life.ports.tuning.sweepMs),
-      this.repeat(() => life.room.makeRoom('store'), life.ports.tuning.sweepMs),
+      repeat('measure the disk of blobs', () => life.shelf.measure()),
+      repeat('probe the disks of blobs', () => life.watch.probeAll()),
+      repeat('raise the floor of blobs', () => this.raiseFloor()),
+      repeat('copy blobs', () => copier.round()),
+      repeat('remove unused blobs', () => patrol.collect()),
+      repeat('check suspect blobs', () => patrol.checkSuspects()),
+      repeat('survey the blobs', () => patrol.survey()),
+      repeat('scrub blobs', () => patrol.scrub()),
+      repeat('follow the members that keep blobs', () => followRoster(life)),
+      repeat('plan copies of blobs', () => planCopies(life)),
+      repeat('sweep expired files', () => sweepExpired(life), sweepMs),
+      repeat('make room in the store of files', () => life.room.makeRoom('store'), sweepMs),
     ]);
   }
 
@@ -124,14 +132,6 @@ export class BlobKeeper implements FileAccess {
     const knows = ({ disks }: BlobLayout): boolean => disks.some((disk) => disk.life >= life);
     if (!knows(watch.view) && !knows(await ports.state.ask('layout', {})))
       throw new FileRefusal('unavailable');
-  }
-
-  /** A task that resolves to true goes on at once. One that is refused tries again after the pause. */
-  private async repeat(
-    task: () => Promise<unknown>,
-    pauseMs = this.life.ports.tuning.roundMs,
-  ): Promise<never> {
-    for (;;) if ((await task().catch(ignoreRefusal)) !== true) await this.life.ports.sleep(pauseMs);
   }
 
   private async raiseFloor(): Promise<void> {

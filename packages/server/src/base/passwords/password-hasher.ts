@@ -1,8 +1,8 @@
 /** Hashes and verifies passwords. Equal tries share one comparison, and its outcome is remembered. */
 
 import { createHmac, randomBytes } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
 import { sourceOf } from '@synod/network/sockets/connection-budget.ts';
+import { UNREF } from '@synod/runtime/time/waiting.ts';
 import { REPEAT_INTERVAL_MS, TRY_WAIT_MS_MAX } from './limits.ts';
 import { type PasswordWorkerLimits, PasswordWorkers } from './password-workers.ts';
 import { remember, SignInPace, senderOf } from './sign-in-pace.ts';
@@ -81,14 +81,14 @@ export class PasswordHasher {
     if (this.sentRight.has(sent)) return true;
     // An outdated password is no guess, so it does not slow down the sender's other passwords.
     if (this.sentWrong.has(sent))
-      return delay(this.pace.take(sent, REPEAT_INTERVAL_MS) ?? TRY_WAIT_MS_MAX, false, { ref: false });
+      return UNREF.sleep(this.pace.take(sent, REPEAT_INTERVAL_MS) ?? TRY_WAIT_MS_MAX).then(() => false);
     return await this.shared(
       sent,
       () => isGone?.() !== true,
       async (isWanted) => {
         const waitMs = this.pace.take(sender);
         if (waitMs === undefined) return undefined;
-        if (waitMs > 0) await delay(waitMs, undefined, { ref: false });
+        if (waitMs > 0) await UNREF.sleep(waitMs);
         const matches =
           this.right.get(digest) ??
           (await this.shared(digest, isWanted, (isStillWanted) =>

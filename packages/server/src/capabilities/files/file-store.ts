@@ -1,7 +1,6 @@
 /** The file store in a member (docs/use/files.md): opens its group, and starts the thread that has its doors and blobs. */
 
 import { once } from 'node:events';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberFacts } from '@synod/coordination';
 import { isSpare } from '@synod/coordination';
 import { keepingDisks } from '@synod/coordination/files/blobs/copy-plans.ts';
@@ -16,6 +15,7 @@ import { counted } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { kindsOf } from '../../base/admission/admission.ts';
 import { type GroupState, remainsQuestion } from '../../engine/groups/groups-api.ts';
+import { answerOrNothing } from '../../host/answer-or-nothing.ts';
 import type { BackupShare, BackupUnderWay } from '../../host/contract/backup.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import { degraded, failure, type HealthFinding, membersOf } from '../../host/health.ts';
@@ -84,6 +84,7 @@ export class FileStoreServer implements RunningCapability {
     this.threadSettings = { config, floorBytes: host.config.diskFloorBytes, peerTls: host.config.peerTls };
     this.holds = new HostHolds(host, 'hold-blobs');
     this.streams = new BlobStreams(host.streams);
+    // A thread that has ended has no streams.
     host.streams.lossListeners.add((lost) => void this.thread?.calls.remote.memberLost(lost).catch(() => {}));
     serveBlobs(host.streams, async (request) => {
       // The other members may ask before this one listens.
@@ -105,6 +106,7 @@ export class FileStoreServer implements RunningCapability {
       figures: async () => await this.calls.remote.figures(),
       load: async () => await this.calls.remote.load(),
     });
+    host.tasks.others.push(async () => this.thread && answerOrNothing(this.thread.calls.remote.tasks()));
     addStoreMetrics(host.metrics, host.service.memberId, () => this.report);
   }
 
@@ -137,8 +139,7 @@ export class FileStoreServer implements RunningCapability {
   private async diskFindings(triesWrites: boolean): Promise<HealthFinding[]> {
     if (this.report === undefined || this.whyDown() !== undefined) return [];
     // A thread that is busy must not make the member seem silent.
-    const asked = this.calls.remote.writeTrouble(triesWrites).catch(() => undefined);
-    const trouble = await Promise.race([asked, delay(TRIAL_WAIT_MS, undefined, { ref: false })]);
+    const trouble = await answerOrNothing(this.calls.remote.writeTrouble(triesWrites), TRIAL_WAIT_MS);
     return trouble === undefined
       ? []
       : [
@@ -158,12 +159,12 @@ export class FileStoreServer implements RunningCapability {
   }
 
   async shutDown(): Promise<void> {
+    // A thread that has ended has no open requests.
     await this.thread?.calls.remote.shutDown().catch(() => {});
   }
 
   async stop(): Promise<void> {
     this.isStopped = true;
-    this.events.stop();
     await this.thread?.end();
   }
 

@@ -3,8 +3,10 @@
 import { flushCompileCache } from 'node:module';
 import { getPriority, setPriority } from 'node:os';
 import { type MessagePort, workerData } from 'node:worker_threads';
+import { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { Log, LogFacts } from '@synod/runtime/log/log.ts';
+import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
 import { Admission } from '../../base/admission/admission.ts';
 import { ThreadStreams } from '../../engine/threads/thread-streams.ts';
 import { adminActions } from './core/admin-actions.ts';
@@ -41,7 +43,7 @@ const served: FileThreadCalls = {
   },
   keep({ directory, ...owner }) {
     giveWayToConsensus();
-    return keeper.keep(owner, { directory, floorBytes, reserveBytes: config.reserveBytes });
+    return keeper.keep(owner, { directory, floorBytes, reserveBytes: config.reserveBytes }, tasks);
   },
   serve: (request) => keeper.serve(request),
   memberLost: (member) => streams.destroyAllOf(member),
@@ -55,6 +57,7 @@ const served: FileThreadCalls = {
     }),
   writeTrouble: async (mustTry) => (await keeper.whenOpen()).life.shelf.writeTrouble(mustTry),
   figures: () => admission.figures,
+  tasks: () => tasks.list(),
   load: () => admission.load(),
   shutDown: () => doors.shutDown(),
 };
@@ -63,6 +66,7 @@ const calls = new ThreadCalls<MemberThreadCalls>(corePort, served);
 const logAt = (level: keyof Log) => (message: string, facts?: LogFacts) =>
   void calls.remote.log(level, message, facts);
 const log: Log = { debug: logAt('debug'), info: logAt('info'), warn: logAt('warn'), error: logAt('error') };
+const tasks = new Tasks(NODE_RUNTIME, log);
 const streams = new ThreadStreams(peerTls, calls.remote.routeTo);
 const keeper = new ThreadKeeper(calls, new BlobStreams(streams), log, config.memoryBytes);
 const actions = adminActions(keeper, calls.remote);
@@ -72,6 +76,7 @@ const doors = openDoors(
     files: keeper.files,
     member,
     log,
+    tasks,
     admission,
     isLeader: calls.remote.isLeader,
     passedMs: calls.remote.passedMs,

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
 import { type SetupState, setupModule } from '@synod/coordination/setup/setup-module.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import { type GroupLog, remainsQuestion } from '../../engine/groups/groups-api.ts';
 import type { BackupShare, BackupUnderWay } from '../../host/contract/backup.ts';
@@ -120,7 +120,7 @@ export class Postgres implements RunningCapability {
       () => this.sessions.size,
     );
     this.passwords.follow();
-    this.hold.follow(() => this.running?.router.supervisor.parts.archive, this.stopping.signal);
+    this.hold.follow(() => this.running?.router.supervisor.parts.archive);
     this.host.follow(setupModule, (state) => {
       this.setups = state;
     });
@@ -225,7 +225,7 @@ export class Postgres implements RunningCapability {
       const archive = isRemoved ? undefined : this.openArchive();
       const directory = new ServerDirectory(join(home, 'server'));
       if (archive !== undefined) await this.runGroup({ home, directory, archive });
-      else await delay(isRemoved ? WATCH_MS : RETRY_LAST_MS, undefined, { signal }).catch(() => {});
+      else await sleep(isRemoved ? WATCH_MS : RETRY_LAST_MS, signal);
       directory.close();
     }
   }
@@ -261,6 +261,7 @@ export class Postgres implements RunningCapability {
       isDrained: () => host.groups.isDrained(host.service.memberId),
       electionTimeoutMs: host.config.electionTimeoutMs,
       log: host.log,
+      tasks: host.tasks,
       disk: diskOfGroup(host.disk, groupName),
       stopped: AbortSignal.any([this.stopping.signal, group.closing]),
       settings: { ...settings, parameters: { ...walSizesFor(floorBytes), ...settings.parameters } },

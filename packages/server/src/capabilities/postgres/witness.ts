@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { setTimeout as delay } from 'node:timers/promises';
 import { memberId } from '@synod/consensus';
+import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import type { GroupLog } from '../../engine/groups/groups-api.ts';
 import { refuseOwnData } from '../../host/contract/witness.ts';
@@ -19,7 +19,7 @@ import { type PostgresPeerRequest, PostgresPeers } from './roles/peers.ts';
 import { Witness } from './roles/witness.ts';
 import { RETRY_LAST_MS, STARTUP_TIMEOUT_MS } from './settings/limits.ts';
 import { GROUP_NAME } from './settings/settings.ts';
-import { Changes, inTime } from './waiting/changes.ts';
+import { Changes } from './waiting/changes.ts';
 import { MessageStream } from './wire/message-stream.ts';
 import { fatal } from './wire/messages.ts';
 
@@ -69,7 +69,7 @@ export class PostgresWitness implements Protocol {
           receivers: snapshotReceivers(this.host, this.peers),
         },
       );
-      if (archive === undefined) await delay(RETRY_LAST_MS, undefined, { signal }).catch(() => {});
+      if (archive === undefined) await sleep(RETRY_LAST_MS, signal);
       else await this.runGroup(archive);
     }
   }
@@ -109,7 +109,11 @@ export class PostgresWitness implements Protocol {
     if (running === undefined) return void stream.destroy();
     const peer = new MessageStream(stream);
     try {
-      const request = await inTime(peer.nextJson<PostgresPeerRequest>(), STARTUP_TIMEOUT_MS, 'the request');
+      const request = await withTimeout(
+        peer.nextJson<PostgresPeerRequest>(),
+        STARTUP_TIMEOUT_MS,
+        'the request',
+      );
       if (request.kind === 'archive') await sendRound(running.witness.parts, request, peer);
       else peer.sendJson(await running.witness.answer(request));
       hangUp(stream);

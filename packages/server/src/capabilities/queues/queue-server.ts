@@ -9,9 +9,11 @@ import type { AuthState } from '@synod/coordination/auth/auth-state.ts';
 import { type QueueDirectory, queueDirectoryModule } from '@synod/coordination/queues/queue-directory.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { type TopicDirectory, topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
+import { TimedOut } from '@synod/coordination/waiting/waits.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { Counts, Distributions, doubling } from '@synod/runtime/metrics/distribution.ts';
+import { UNREF } from '@synod/runtime/time/waiting.ts';
 import { kindsOf } from '../../base/admission/admission.ts';
 import { BUSY, CLIENT_GONE, WorkRefusal } from '../../base/admission/work-refusal.ts';
 import type { BasicHost } from '../../host/host.ts';
@@ -24,10 +26,11 @@ import { runBurst } from './actions/bursts.ts';
 import { payForSends } from './actions/write-costs.ts';
 import { type BrokerHost, QueueBroker } from './broker/broker.ts';
 import type { GroupQuestion } from './broker/group-router.ts';
-import { catchUp, inTime, unavailable } from './broker/service-calls.ts';
+import { catchUp, unavailable } from './broker/service-calls.ts';
 import { type LetterHolds, QueueUpkeep } from './broker/upkeep.ts';
 import { type ServedQueues, SqsFront, type SqsFrontParts } from './http/front.ts';
 import { Signers } from './http/signers.ts';
+import { UNAVAILABLE_AFTER_MS } from './model/limits.ts';
 import { RequestParameters } from './model/parameters.ts';
 import type { SqsSettings } from './model/settings.ts';
 import { SqsError, type SqsErrorName, shown } from './model/sqs-error.ts';
@@ -61,7 +64,7 @@ const CALL_STATUS: Partial<Record<SqsErrorName, StatusCode>> = {
 
 /** What a simulated member has too. */
 type QueueServerHost = BrokerHost &
-  Pick<BasicHost, 'serving' | 'calls' | 'log' | 'metrics'> &
+  Pick<BasicHost, 'serving' | 'calls' | 'log' | 'metrics' | 'tasks'> &
   Partial<Pick<BasicHost, 'admission' | 'checks'>> & {
     readonly config: Pick<BasicHost['config'], 'accessKeyPassphrases'>;
   };
@@ -124,7 +127,11 @@ export class QueueServer implements SqsFrontParts {
   served(): ServedQueues | Promise<ServedQueues> {
     if (this.isStopping) throw unavailable('stopped');
     // A read says at once why the state cannot be had, as under an alarm.
-    return this.started ?? inTime(catchUp(this.host.service).then(() => this.starting));
+    if (this.started !== undefined) return this.started;
+    const starting = catchUp(this.host.service).then(() => this.starting);
+    return UNREF.withTimeout(starting, UNAVAILABLE_AFTER_MS, 'the start').catch((error) => {
+      throw error instanceof TimedOut ? unavailable('noLeader') : error;
+    });
   }
 
   /** @param ofTopics given only for events, which the HTTP port must not reach */
@@ -231,7 +238,7 @@ export class QueueServer implements SqsFrontParts {
     if (this.isStopping) throw unavailable('stopped');
     const broker = new QueueBroker(this.host, directory);
     const member = { broker, auth, settings: this.settings, log };
-    this.upkeep = new QueueUpkeep(broker, log, this.letters);
+    this.upkeep = new QueueUpkeep(broker, this.host, this.letters);
     addQueueMetrics(metrics, member);
     const topics = new TopicRegistry(broker, topicDirectory);
     this.topicParts = { topics, counts: addTopicMetrics(metrics, member, topics) };

@@ -1,6 +1,8 @@
 /** Queues and topics in a member of `synod/testing`: the production code, with all of them in group 0. */
 import assert from 'node:assert';
+import { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import { MetricFamilies } from '@synod/runtime/metrics/families.ts';
+import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
 import type { StartSimulated } from '../../host/contract/simulation.ts';
 import type { SqsSettings } from './model/settings.ts';
 import { QueueServer } from './queue-server.ts';
@@ -25,6 +27,7 @@ export const startSimulated: StartSimulated = (host) => {
       reaches: alone,
       config: { accessKeyPassphrases: [] },
       metrics: new MetricFamilies(),
+      tasks: new Tasks(NODE_RUNTIME, host.log),
     },
     SETTINGS,
     { isHeld: false, counted: (work) => work() },

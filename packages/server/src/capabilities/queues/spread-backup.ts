@@ -86,10 +86,10 @@ export class SpreadBackup implements BackupShare {
     return this.parts.broker()?.groups.open.get(0)?.state.store.outbox.marks;
   }
 
-  /** Undefined: no quorum tells them. */
   private async marksOf(name: string): Promise<string | undefined> {
     const router = this.parts.broker()?.router;
     const number = present(groupNumberIn(name), 'a group of queues has a number');
+    // Undefined: no quorum tells them.
     return await router?.read(number, 'letterMarks', {}).catch(() => undefined);
   }
 }

@@ -39,6 +39,7 @@ export async function askHealth(
   const others = await Promise.all(
     [...new Map(endpoints.map((endpoint) => [endpoint.text, endpoint])).values()].map((endpoint) => {
       const only = client.only(endpoint);
+      // A member that is down gives no verdict.
       return ask(only)
         .catch(() => undefined)
         .finally(() => only.close());

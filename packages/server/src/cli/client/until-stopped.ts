@@ -25,6 +25,7 @@ export async function untilStopped<Result>(
     return (await Promise.race([...(work === undefined ? [] : [work]), stopped, lost])) as Result;
   } finally {
     stop?.removeEventListener('abort', onAbort);
+    // A loss after the end of the work does not matter.
     lost.catch(() => undefined);
   }
 }

@@ -2,6 +2,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import type { Backoff } from '@synod/coordination/waiting/waits.ts';
+import { backoff } from '@synod/runtime/time/waiting.ts';
 import { READY_MESSAGE, REMOVED_MESSAGE } from '../../terminal/process/notify-parent.ts';
 import { MEMBER_RUNTIME, missingFlags } from '../../terminal/process/runtime-settings.ts';
 import { type LogLine, mayBeReason, readLogLine } from './log-line.ts';
@@ -118,22 +120,5 @@ function environment(): NodeJS.ProcessEnv {
   );
 }
 
-const FIRST_DELAY_MS = 1_000;
-const LAST_DELAY_MS = 30_000;
-
-/** How long to wait before restarting a member: one second, doubled each time it dies before it serves. */
-export class RestartDelays {
-  /** Consecutive deaths before the member served. */
-  private failedStarts = 0;
-
-  served(): void {
-    this.failedStarts = 0;
-  }
-
-  /** The delay after the death that just happened. */
-  next(): number {
-    const delayMs = Math.min(FIRST_DELAY_MS * 2 ** this.failedStarts, LAST_DELAY_MS);
-    this.failedStarts++;
-    return delayMs;
-  }
-}
+/** The pauses before a member that has died starts again. Reset them when it has served. */
+export const restartDelays = (): Backoff => backoff(1_000, 30_000);

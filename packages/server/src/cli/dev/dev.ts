@@ -6,7 +6,7 @@ import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
 import { exitServer, stopAsked } from '../../terminal/process/stop-asked.ts';
 import { accessKeyFlags } from './dev-access-keys.ts';
 import { withDashboard } from './dev-dashboard.ts';
-import { DevMember, type MemberEnd, RestartDelays } from './dev-member.ts';
+import { DevMember, type MemberEnd, restartDelays } from './dev-member.ts';
 import { devObstacle } from './dev-obstacles.ts';
 import { type DevMemberSpec, type DevOptions, memberSpecs, startFlags } from './dev-options.ts';
 import { DevOutput } from './dev-output.ts';
@@ -94,11 +94,11 @@ class DevCluster {
   }
 
   private member(spec: DevMemberSpec, all: readonly DevMemberSpec[]): DevMember {
-    const delays = new RestartDelays();
+    const delays = restartDelays();
     const { name } = spec;
     const member = new DevMember([...startFlags(spec, all, this.options), ...this.moreFlags], {
       ready: () => {
-        delays.served();
+        delays.reset();
         this.ready(name);
       },
       line: (line) => this.line(name, line),

@@ -2,7 +2,7 @@
 
 import { hostname } from 'node:os';
 import { SetUpdate } from '@synod/coordination/control/managed/set-update.ts';
-import { Tasks } from '@synod/coordination/control/task.ts';
+import { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
 import { ConfigurationFault, StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';

@@ -1,9 +1,9 @@
 /** Calls of a managed cluster, and the wait until its members have taken a change. */
 
-import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import type { ActionInput, ActionOutput } from '@synod/client/own-calls.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import type { clusterActions } from '../../member/managed/cluster-calls.ts';
 import { CLUSTER_CALLS } from '../../member/managed/declared-calls.ts';
 import type { CommandContext } from '../../terminal/commands/client-command.ts';
@@ -62,7 +62,7 @@ export async function changeCluster(
         EXIT_FAILED,
         `the change is stored, but is not in force at ${[...waiting.values()].join(', ')}. A member restarts only when the others can do without it, and the last one serves everything again: see \`synod health\``,
       );
-    await delay(POLL_MS);
+    await sleep(POLL_MS);
     // The only endpoint may be the member that restarts.
     const shown = await callCluster(context, 'show').catch(() => ({ members: [], version }));
     // After a change was taken back, the other members seem to have taken it.

@@ -1,12 +1,13 @@
 /** A machine of a set that has no member yet. It tries to get one, and says what it waits for. */
 
 import { existsSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
 import { aborted } from 'node:util';
 import { type EntryWait, type Greeting, SetEntry } from '@synod/coordination/control/managed/set-entry.ts';
+import { ignoreTimeout } from '@synod/coordination/waiting/waits.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
 import { StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { crashOnBug } from '@synod/runtime/time/runtime.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { ConfigFailure } from '../../base/flags/config-problem.ts';
 import { SET_LOOK_MS } from '../../member/managed/limits.ts';
 import { MemberHome } from '../../member/managed/member-home.ts';
@@ -78,7 +79,7 @@ export class EmptyMachine implements SetPortAnswers {
       const wait = await Promise.race([this.attempt(), stopped]);
       if (wait === undefined) return MemberHome.open(this.line.directory)!;
       this.tell(wait);
-      await Promise.race([delay(SET_LOOK_MS), stopped]);
+      await withTimeout(stopped, SET_LOOK_MS, 'the pause').catch(ignoreTimeout);
     }
   }
 

@@ -1,8 +1,8 @@
 /** `synod secrets`: begins and ends a rotation of secrets, and waits for the members, which do the work. */
 import { resolve } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { pathWithHome } from '../../base/flags/home-path.ts';
 import type { OldSecret } from '../../host/old-secrets.ts';
 import { SECRET_CALLS } from '../../member/managed/declared-calls.ts';
@@ -124,15 +124,15 @@ async function untilSettled(context: OwnContext): Promise<void> {
 /** Repeats until there is a result. Calls fail for a moment while the members take the new key and renew their links. */
 async function patiently<Result>(attempt: () => Promise<Result | undefined>): Promise<Result> {
   let cause = '';
-  for (const endMs = performance.now() + STANDSTILL_MS_MAX; performance.now() < endMs; await delay(POLL_MS))
-    try {
-      const result = await attempt();
-      if (result !== undefined) return result;
-      cause = '';
-    } catch (error) {
+  const look = () => {
+    cause = '';
+    return attempt().catch((error): undefined => {
       if (!(error instanceof CallFailure)) throw error;
       cause = ` (${error.message})`;
-    }
+    });
+  };
+  const result = await pollUntil(look, { everyMs: POLL_MS, timeoutMs: STANDSTILL_MS_MAX });
+  if (result !== undefined) return result;
   throw new CommandFailure(
     EXIT_FAILED,
     `the rotation makes no progress${cause}. Mend what \`synod health\` reports, and run the same command again`,

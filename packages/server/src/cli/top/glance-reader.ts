@@ -1,6 +1,5 @@
 /** Gathers the glance as a client: the list of members, and the status and metrics of each. None of them needs a leader. */
 
-import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { type Endpoint, parseEndpoint } from '@synod/client/endpoint.ts';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
@@ -9,7 +8,7 @@ import { callOwn } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { byName, type ClusterGlance, type MemberVitals, siteOf } from '@synod/dashboard/glance/glance.ts';
 import { connectedPeers, loadBetween, type MetricReading } from '@synod/dashboard/glance/member-load.ts';
-import { timerMs } from '@synod/network/timers/timer-clock.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { DIAGNOSTIC_CALLS } from '../../services/diagnostics/declared-calls.ts';
 import { askHealth } from '../client/ask-health.ts';
 import { scrapeMetrics } from './scrape-metrics.ts';
@@ -49,9 +48,7 @@ export class GlanceReader {
     const ending = new AbortController();
     const signal = interrupted === undefined ? ending.signal : AbortSignal.any([ending.signal, interrupted]);
     // A member that is down must not delay the others' figures, even while its client tries to connect.
-    const late = delay(timerMs(this.client.options.dialTimeoutMs), undefined, { signal }).catch(
-      () => undefined,
-    );
+    const late = sleep(this.client.options.dialTimeoutMs, signal).then(() => undefined);
     const asked = await Promise.all(
       endpoints.map((endpoint) => Promise.race([this.ask(endpoint, signal).catch(ignoreFailedCall), late])),
     );

@@ -1,11 +1,11 @@
 /** Takes one unit to another release, or leaves it on the one that it had. */
-import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { mayPass } from '@synod/client/patience.ts';
 import { releaseOfVersion } from '@synod/dashboard/glance/upgrade.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { durationText } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { pollUntil, sleep } from '@synod/runtime/time/waiting.ts';
 import { CommandFailure } from '../../terminal/commands/command-failure.ts';
 import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 import {
@@ -106,7 +106,7 @@ export class ReleaseSwitch {
   private async takeTurn(): Promise<HealthVerdict | undefined> {
     const { member } = this.parts;
     if (member === undefined) return undefined;
-    for (; ; await delay(POLL_MS * (1 + Math.random()))) {
+    for (; ; await sleep(POLL_MS * (1 + Math.random()))) {
       const reason = await this.persistently(() => member.takeTurn());
       if (reason === undefined) return await this.persistently(() => member.verdict());
       this.tell(`Waiting: ${reason}`);
@@ -116,11 +116,12 @@ export class ReleaseSwitch {
   /** Another member may have failed during this one's turn. But a cluster that does not answer may need the switch back. */
   private async confirmTurn(): Promise<void> {
     const { unit, member, patienceMs } = this.parts;
-    for (const endMs = performance.now() + patienceMs; performance.now() < endMs; await delay(POLL_MS)) {
+    const hasTurn = async () => {
       const reason = (await unit.state()).isReady && (await member?.takeTurn().catch(ignoreFailedCall));
-      if (!reason) return;
-      this.tell(`Waiting to switch back: ${reason}`);
-    }
+      if (reason) this.tell(`Waiting to switch back: ${reason}`);
+      return !reason;
+    };
+    await pollUntil(hasTurn, { everyMs: POLL_MS, timeoutMs: patienceMs });
   }
 
   /** Resolves to undefined once the unit serves all that it served, or else to the reason. */
@@ -135,7 +136,7 @@ export class ReleaseSwitch {
     const last = await unit.restartWith(program, former);
     const starts = new Set<string>();
     const progress = new Progress();
-    for (let troubledMs = performance.now(); ; await delay(POLL_MS)) {
+    for (let troubledMs = performance.now(); ; await sleep(POLL_MS)) {
       const state = await unit.state();
       const isNew = state.invocation !== last && state.invocation !== '';
       if (isNew) starts.add(state.invocation);
@@ -177,7 +178,7 @@ export class ReleaseSwitch {
 
   /** Outlasts restarts of other members, and elections. */
   private async persistently<Result>(ask: () => Promise<Result> | Result): Promise<Result> {
-    for (const endMs = performance.now() + this.parts.patienceMs; ; await delay(POLL_MS))
+    for (const endMs = performance.now() + this.parts.patienceMs; ; await sleep(POLL_MS))
       try {
         return await ask();
       } catch (error) {

@@ -113,6 +113,7 @@ export class SystemdUnit {
       `--lines=${LOG_LINES}`,
       `_SYSTEMD_INVOCATION_ID=${invocation}`,
     ];
+    // The log only adds to a message.
     return (await run('journalctl', words).catch(() => undefined))?.stdout.trimEnd() ?? '';
   }
 }

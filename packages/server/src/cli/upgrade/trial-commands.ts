@@ -1,5 +1,4 @@
 /** `synod upgrade status` and `synod upgrade finish`. */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import {
   awaitedText,
@@ -9,6 +8,7 @@ import {
 } from '@synod/dashboard/glance/upgrade.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { listText } from '@synod/dashboard/text/quantities.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { releaseVersion } from '../../base/release/release-version.ts';
 import { UPGRADE_CALLS } from '../../services/control/upgrade-calls.ts';
 import { clientCommand } from '../../terminal/commands/client-command.ts';
@@ -58,7 +58,7 @@ export const upgradeFinish = clientCommand({
   async run(context) {
     firstWord(context, 'no argument', NO_WORDS);
     checkFormat(context);
-    for (const endMs = performance.now() + RISE_MS_MAX; performance.now() < endMs; await delay(POLL_MS)) {
+    const finish = async () => {
       const verdict = await askUpgrade(context.client);
       const { upgrade } = verdict;
       if (upgrade === undefined) throw new CommandFailure(EXIT_FAILED, NOT_BEGUN);
@@ -69,7 +69,10 @@ export const upgradeFinish = clientCommand({
           `the upgrade can finish when ${printable(awaitedText(upgrade))}. Start what is down, run \`synod upgrade apply\` there, or remove a lost member`,
         );
       await callService(context, UPGRADE_CALLS, 'finish', {});
-    }
+      return undefined;
+    };
+    const code = await pollUntil(finish, { everyMs: POLL_MS, timeoutMs: RISE_MS_MAX });
+    if (code !== undefined) return code;
     throw new CommandFailure(EXIT_FAILED, 'the cluster version has not risen: see `synod health`');
   },
 });

@@ -1,6 +1,5 @@
 /** One group at one member: gets it founded, opens its replica, and has its membership kept. */
 
-import { setTimeout as delay } from 'node:timers/promises';
 import {
   assert,
   type GroupNumber,
@@ -24,6 +23,7 @@ import {
 } from '@synod/coordination';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
 import { type Log, withFacts } from '@synod/runtime/log/log.ts';
+import { backoff, sleep } from '@synod/runtime/time/waiting.ts';
 import { fitsSnapshot } from '@synod/runtime/volume/log-sizes.ts';
 import { GroupDisk } from './group-disk.ts';
 import type { GroupParts } from './group-parts.ts';
@@ -115,7 +115,8 @@ export class HostedGroup {
     await this.untilMajorityHosts();
     const record = await this.tellCluster({ module: 'groups', kind: 'found', name });
     // It was dropped meanwhile, and is about to be closed.
-    if (record.founders.length === 0) await delay(REPORT_AFTER_MS, undefined, { signal: this.signal });
+    if (record.founders.length === 0)
+      await sleep(REPORT_AFTER_MS, this.signal).then(() => this.signal.throwIfAborted());
     const group = groupNumber(record.number);
     this.number = group;
     const disk = new GroupDisk(this.directory, around.journalDirectory, () => around.disk.figures(name));
@@ -195,7 +196,7 @@ export class HostedGroup {
           'a group cannot be founded until every member has run this release: start or upgrade the others',
         );
       }
-      await delay(this.around.settings.tickMs, undefined, { signal: this.signal });
+      await sleep(this.around.settings.tickMs, this.signal);
     }
   }
 
@@ -224,7 +225,7 @@ export class HostedGroup {
     const { cluster, hosts } = this.around;
     const isFounded = (): boolean => cluster.machine.state(groupsModule).named(this.name) !== undefined;
     let reportAtMs = performance.now() + REPORT_AFTER_MS;
-    for (let pauseMs = FIRST_PAUSE_MS; !isFounded(); pauseMs = Math.min(2 * pauseMs, LAST_PAUSE_MS)) {
+    for (const pauses = backoff(FIRST_PAUSE_MS, LAST_PAUSE_MS); !isFounded(); ) {
       const voters = foundersAmong(cluster.machine.directory.list());
       const answers = await Promise.all(voters.map(({ id }) => hosts(id, this.name)));
       const missing = voters.filter((_, at) => !answers[at]).map(({ name }) => name);
@@ -236,7 +237,8 @@ export class HostedGroup {
           { members: missing },
         );
       }
-      await delay(pauseMs, undefined, { signal: this.signal });
+      await pauses.wait(this.signal);
+      this.signal.throwIfAborted();
     }
   }
 

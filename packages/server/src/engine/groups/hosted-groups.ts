@@ -1,6 +1,5 @@
 /** The groups that one process of a member hosts beside group 0: opens them for protocols, and passes on ticks and messages. */
 
-import { setTimeout as delay } from 'node:timers/promises';
 import {
   assert,
   type Entry,
@@ -19,7 +18,9 @@ import {
   replacementIn,
 } from '@synod/coordination';
 import { type CopyFacts, factsOfState, tryWrite } from '@synod/coordination/control/copy-facts.ts';
+import { Backoff } from '@synod/coordination/waiting/waits.ts';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
+import { pollUntil, sleep } from '@synod/runtime/time/waiting.ts';
 import { groupDirectory, isGroupName } from '@synod/runtime/volume/group-directory.ts';
 import { deleteState } from '../storage/replaced-state.ts';
 import type { GroupParts } from './group-parts.ts';
@@ -55,6 +56,8 @@ interface GroupFault {
   /** Undefined: the group is open again. */
   reason: string | undefined;
   readonly atMs: number;
+  /** Of faults in a row. */
+  readonly count: number;
   readonly pauseMs: number;
 }
 
@@ -162,8 +165,7 @@ export class HostedGroups implements Groups, CopyKeeper {
 
   async untilFounded(name: string): Promise<boolean> {
     const { signal } = this.closing;
-    while (!signal.aborted && this.recordOf(this.currentName(name)) === undefined)
-      await delay(FOUNDED_POLL_MS, undefined, { signal }).catch(() => {});
+    await pollUntil(() => this.recordOf(this.currentName(name)), { everyMs: FOUNDED_POLL_MS, signal });
     return !signal.aborted;
   }
 
@@ -187,8 +189,9 @@ export class HostedGroups implements Groups, CopyKeeper {
     if (last?.reason !== undefined && performance.now() < last.atMs + last.pauseMs / 2) return;
     const atMs = performance.now();
     const isRepeated = last !== undefined && atMs - last.atMs < 2 * REOPEN_LAST_MS;
-    const pauseMs = isRepeated ? Math.min(2 * last.pauseMs, REOPEN_LAST_MS) : REOPEN_FIRST_MS;
-    this.faults.set(name, { reason, atMs, pauseMs });
+    const count = isRepeated ? last.count + 1 : 1;
+    const pauseMs = Backoff.pauseMs(REOPEN_FIRST_MS, REOPEN_LAST_MS, count);
+    this.faults.set(name, { reason, atMs, count, pauseMs });
     this.around.log.error('a group is down at this member, which will open it again', {
       group: name,
       reason,
@@ -378,8 +381,7 @@ export class HostedGroups implements Groups, CopyKeeper {
     const fault = this.faults.get(name);
     if (fault?.reason === undefined) return;
     await this.groups.get(name)?.close();
-    const leftMs = Math.max(0, fault.atMs + fault.pauseMs - performance.now());
-    await delay(leftMs, undefined, { signal: this.closing.signal }).catch(() => {});
+    await sleep(fault.atMs + fault.pauseMs - performance.now(), this.closing.signal);
   }
 
   private get names(): string[] {

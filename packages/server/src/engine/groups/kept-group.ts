@@ -4,7 +4,9 @@ import { hash } from 'node:crypto';
 import type { MemberId } from '@synod/consensus';
 import { groupsModule, hostsGroup, isEverywhere, placementsModule } from '@synod/coordination';
 import { type CopyPorts, PlacedCopy } from '@synod/coordination/control/placed-copy.ts';
+import { ignoreTimeout } from '@synod/coordination/waiting/waits.ts';
 import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
+import { UNREF } from '@synod/runtime/time/waiting.ts';
 import type { GroupParts } from './group-parts.ts';
 import type { GroupState, PlacedGroup, PlacedGroupOptions, ServedCopy } from './groups-api.ts';
 
@@ -127,7 +129,7 @@ export class KeptGroup implements PlacedGroup {
     const { copy, ending } = this.served!;
     this.tellOfHosts();
     try {
-      await Promise.race([copy.vacate(), NODE_RUNTIME.sleep(VACATE_MS)]);
+      await UNREF.withTimeout(copy.vacate(), VACATE_MS, 'vacating').catch(ignoreTimeout);
     } finally {
       this.served = undefined;
       ending.abort();

@@ -122,6 +122,7 @@ export class CacheFile implements RowCache {
       if (isSystemError(error)) return false;
       throw error;
     } finally {
+      // The file is open here only if the save is given up.
       await file?.close().catch(() => {});
       await remove(this.partPath);
     }
@@ -214,6 +215,7 @@ function isSystemError(error: unknown): boolean {
   return error instanceof Error && 'syscall' in error;
 }
 
+/** The file is only a cache, so it may stay. */
 function remove(path: string): Promise<void> {
   return rm(path, { force: true }).catch(() => {});
 }

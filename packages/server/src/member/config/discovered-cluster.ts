@@ -3,9 +3,9 @@
  * `--initial-cluster`, and whether a host name in one flag is the address in another.
  */
 
-import { setTimeout as delay } from 'node:timers/promises';
 import { type Dns, type FoundService, findServices, urlOf } from '@synod/network/dns/dns.ts';
 import { hostOf, isSecureUrl, portOf, socketPathOf } from '@synod/network/sockets/socket-url.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { ConfigFailure, refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
 import { urlsOf } from '../../base/flags/flag-values.ts';
@@ -76,7 +76,7 @@ async function isListedByAddress(values: Values, dns: Dns, paces: LookupPaces): 
     const isSame = ours.every((place) => theirs.some((other) => isSamePlace(place, other)));
     const isKnown = [...ours, ...theirs].every(({ isResolved }) => isResolved);
     if (isSame || isKnown || performance.now() - begunMs >= paces.patienceMs) return isSame;
-    await delay(paces.pauseMs);
+    await sleep(paces.pauseMs);
   }
 }
 

@@ -1,6 +1,5 @@
 /** Root's calls in a managed cluster: settings, authorities, tokens and credentials. */
 
-import { setTimeout as delay } from 'node:timers/promises';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import { AUTOPILOT_VERSION } from '@synod/coordination/autopilot/autopilot-module.ts';
 import { trySettings } from '@synod/coordination/control/managed/rolling-settings.ts';
@@ -15,6 +14,7 @@ import {
   TOKEN_ROLES,
 } from '@synod/coordination/setup/setup-module.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
 import { choiceOf } from '../../base/flags/flag-values.ts';
 import type { Capability } from '../../host/contract/capability.ts';
@@ -173,7 +173,7 @@ async function retireAuthority(call: ClusterCall): Promise<{ version: number }> 
   // An observer that has kept up since the rotation has signed new certificates. A report from before it shows nothing.
   const rotatedMs = expiryOf(clients.trusted[0]!).getTime() - AUTHORITY_LIFETIME_MS;
   const waitMs = OBSERVER_REPORT_MS * call.host.service.distanceFactor - Math.max(0, Date.now() - rotatedMs);
-  if (call.host.observers.roster.size > 0 && waitMs > 0) await delay(waitMs);
+  if (call.host.observers.roster.size > 0 && waitMs > 0) await sleep(waitMs);
   const behind = (await listObservers(call.host)).filter(
     ({ state }) => state !== 'current' && state !== 'troubled',
   );

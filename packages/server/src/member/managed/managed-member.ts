@@ -9,13 +9,13 @@ import { isDeepStrictEqual } from 'node:util';
 import type { StartProof } from '@synod/coordination/control/managed/restart-turn.ts';
 import { RollingSettings, settingsOfStart } from '@synod/coordination/control/managed/rolling-settings.ts';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
-import { Tasks } from '@synod/coordination/control/task.ts';
 import { listText } from '@synod/coordination/order/list-text.ts';
 import {
   type ClusterSettings,
   type ClusterSetup,
   setupModule,
 } from '@synod/coordination/setup/setup-module.ts';
+import { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
 import { StartFailure } from '@synod/runtime/start/start-failure.ts';
@@ -140,7 +140,7 @@ export class ManagedMember {
   }
 
   async stop(): Promise<void> {
-    this.tasks.isStopped = true;
+    this.tasks.stop();
     await this.restarting;
     await this.member.stop();
   }
@@ -205,6 +205,7 @@ export class ManagedMember {
       turns: this.settings.turns,
     });
     this.settings.attach(control.ports);
+    host.tasks.others.push(() => this.tasks.list());
     this.isServing = false;
     void host.serving.then(() => {
       this.isServing = true;

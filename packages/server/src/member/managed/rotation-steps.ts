@@ -1,5 +1,4 @@
 /** Takes a rotation of secrets from stage to stage, so that it does not depend on the command that began it. Each step may be repeated. */
-import { setTimeout as delay } from 'node:timers/promises';
 import { majoritySize } from '@synod/consensus';
 import { MEMBER_CALLER } from '@synod/coordination';
 import type { AccessKey } from '@synod/coordination/access-keys/access-keys-module.ts';
@@ -13,6 +12,7 @@ import {
   setupModule,
 } from '@synod/coordination/setup/setup-module.ts';
 import { NOTICE_POLL_MS } from '@synod/network/tls/limits.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { isUnserved } from '../../host/member-calls.ts';
 import { type OldSecret, REVOCATION_MS, type Revocation, secretsQuestion } from '../../host/old-secrets.ts';
 import { oldAccounts, revokeKeys, signOutAll } from '../../services/access-keys/old-accounts.ts';
@@ -67,7 +67,7 @@ export class RotationSteps {
     } else if (stage === 'grace') await enter('applications');
     else {
       // The ports first close the connections that could make further secrets.
-      await delay(2 * NOTICE_POLL_MS);
+      await sleep(2 * NOTICE_POLL_MS);
       await this.revokeKeys({ keyId, revokes: hasGrace ? stage : 'applications' });
       const { troubles } = await askParts(this.parts, ready, { keyId, revokes: stage });
       if (troubles.length > 0) throw new Error(troubles.join('; '));

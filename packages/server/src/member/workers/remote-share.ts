@@ -17,6 +17,7 @@ export class RemoteShare implements BackupShare {
     this.id = id;
     this.capability = capability;
     this.underWay = underWay;
+    // A worker that has ended holds nothing of the backup.
     underWay.ended.addEventListener('abort', () => void worker.backupEnd(id).catch(() => {}));
     void this.learnGroups();
   }

@@ -29,6 +29,7 @@ import type { CoordinationService, MemberStatus } from '@synod/coordination/serv
 import { setupModule } from '@synod/coordination/setup/setup-module.ts';
 import type { ClusterTime } from '@synod/coordination/state/cluster-time.ts';
 import { topicDirectoryModule } from '@synod/coordination/topics/topic-directory.ts';
+import type { TaskRecord } from '@synod/coordination/waiting/tasks.ts';
 import type { Log, LogFacts } from '@synod/runtime/log/log.ts';
 import type { Labels } from '@synod/runtime/metrics/distribution.ts';
 import type { CollectedFamily, WrittenFamily } from '@synod/runtime/metrics/families.ts';
@@ -152,6 +153,7 @@ export interface WorkerCalls extends Omit<CopyKeeper, 'copies' | 'refresh' | 'ke
   metrics(labels: Labels): readonly WrittenFamily[];
   metricFamily(name: string): readonly CollectedFamily[];
   loads(): LoadTables[];
+  tasks(): TaskRecord[];
   /** See `cpuProfile`. */
   profile(milliseconds: number): string;
   beforeBackup(capability: string): void;

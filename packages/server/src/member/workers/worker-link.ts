@@ -12,9 +12,9 @@ import type { PeerTransport } from '@synod/runtime/transport/peer-transport.ts';
 import type { DiskFloor } from '../../base/disk/disk-floor.ts';
 import type { CopyKeeper } from '../../engine/groups/member-groups.ts';
 import type { LocalCalls, RemoteCalls } from '../../engine/threads/call-channel.ts';
+import { answerOrNothing } from '../../host/answer-or-nothing.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import type { Host } from '../../host/host.ts';
-import { inTime } from '../../host/in-time.ts';
 import type { MemberCalls } from '../../host/member-calls.ts';
 import { type OwnCall, OwnCallError } from '../../host/own-calls.ts';
 import { RemoteShare } from './remote-share.ts';
@@ -93,7 +93,7 @@ export class WorkerLink implements CopyKeeper {
   }
 
   async refresh(): Promise<void> {
-    await inTime(this.remote.copies().then((copies) => this.learn(copies)));
+    await answerOrNothing(this.remote.copies().then((copies) => this.learn(copies)));
   }
 
   catchUp(name: string): Promise<boolean> {
@@ -104,6 +104,7 @@ export class WorkerLink implements CopyKeeper {
     this.process.channel?.tell.tryWrite(name);
   }
 
+  /** Undefined also if the worker is down. */
   sumAt(name: string, index: number): Promise<number | undefined> {
     return this.remote.sumAt(name, index).catch(() => undefined);
   }
@@ -122,7 +123,8 @@ export class WorkerLink implements CopyKeeper {
         this.process.trouble === undefined && !this.process.isSilent
           ? [...(await this.remote.health(name, without))]
           : [],
-      isServed: async () => (await inTime(this.remote.isServed(name))) === true,
+      isServed: async () => (await answerOrNothing(this.remote.isServed(name))) === true,
+      // It fails only if the worker is down, which the backup then reports.
       beforeBackup: () => this.remote.beforeBackup(name).catch(() => {}),
       backup: (underWay) => new RemoteShare(this.remote, ++this.lastId, name, underWay),
     };
@@ -191,7 +193,7 @@ export class WorkerLink implements CopyKeeper {
         once(`route ${route.path}`, () =>
           routes.addText({
             ...route,
-            answer: async () => (await inTime(this.remote.route(route.path))) ?? [503, SILENT],
+            answer: async () => (await answerOrNothing(this.remote.route(route.path))) ?? [503, SILENT],
           }),
         ),
     } satisfies Partial<ParentCalls>;

@@ -15,10 +15,10 @@ import { alpnOf } from '@synod/runtime/transport/peer-streams.ts';
 import type { Collection, MemoryUse } from '../../base/runtime/memory-use.ts';
 import type { LmdbBackend } from '../../engine/storage/lmdb-backend.ts';
 import type { RemoteNotices } from '../../engine/threads/call-channel.ts';
+import { answerOrNothing } from '../../host/answer-or-nothing.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import { degraded, type HealthFinding } from '../../host/health.ts';
 import type { Protocol } from '../../host/host.ts';
-import { inTime } from '../../host/in-time.ts';
 import { frameOf, readFrame } from '../../host/stream-frames.ts';
 import {
   GROUP_STREAMS,
@@ -206,7 +206,9 @@ export class WorkerPool implements Protocol {
   /** Of the workers that answer. */
   async memoryUses(): Promise<MemoryUse[]> {
     const answers = await Promise.all(
-      this.workers.map(({ process }) => process.channel && inTime(process.channel.remote.memoryUse())),
+      this.workers.map(
+        ({ process }) => process.channel && answerOrNothing(process.channel.remote.memoryUse()),
+      ),
     );
     return answers.filter((answer) => answer !== undefined);
   }
@@ -215,7 +217,8 @@ export class WorkerPool implements Protocol {
   async collectGarbage(collection: Collection): Promise<void> {
     await Promise.all(
       this.workers.map(
-        ({ process }) => process.channel && inTime(process.channel.remote.collectGarbage(collection)),
+        ({ process }) =>
+          process.channel && answerOrNothing(process.channel.remote.collectGarbage(collection)),
       ),
     );
   }
@@ -269,7 +272,7 @@ export class WorkerPool implements Protocol {
   private async findings(triesWrites: boolean): Promise<HealthFinding[]> {
     const found = this.workers.map(async ({ number, process, remote }) => {
       const { trouble } = process;
-      const own = trouble === undefined ? await inTime(remote.ownFindings(triesWrites)) : undefined;
+      const own = trouble === undefined ? await answerOrNothing(remote.ownFindings(triesWrites)) : undefined;
       return (
         own ??
         degraded(
@@ -301,10 +304,12 @@ export class WorkerPool implements Protocol {
       metrics.include(
         { worker: `${worker.number}` },
         {
-          collect: async (name) => (await inTime(worker.remote.metricFamily(name))) ?? [],
+          collect: async (name) => (await answerOrNothing(worker.remote.metricFamily(name))) ?? [],
           written: async (labels) =>
-            (await inTime(worker.remote.metrics(labels), worker.process.isSilent ? 0 : METRICS_WAIT_MS)) ??
-            [],
+            (await answerOrNothing(
+              worker.remote.metrics(labels),
+              worker.process.isSilent ? 0 : METRICS_WAIT_MS,
+            )) ?? [],
         },
       );
   }

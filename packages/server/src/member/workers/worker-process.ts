@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { lengthOfAll } from '@synod/consensus';
 import { giveSocket } from '@synod/network/sockets/socket-pair.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
+import { backoff } from '@synod/runtime/time/waiting.ts';
 import { CallChannel, type ChannelLetter, type LocalCalls } from '../../engine/threads/call-channel.ts';
 import { endOfChild, spawnWithoutFiles } from '../../host/child-stdio.ts';
 import {
@@ -64,7 +65,7 @@ export class WorkerProcess {
   private readonly phases: WorkerPhase[] = [];
   private run: Run | undefined;
   private restart: NodeJS.Timeout | undefined;
-  private pauseMs = 0;
+  private readonly pauses = backoff(RESTART_FIRST_MS, RESTART_LAST_MS);
   private endedMs = Number.NEGATIVE_INFINITY;
   private tickedMs = performance.now();
   private isStopping = false;
@@ -122,6 +123,7 @@ export class WorkerProcess {
     const { run } = this;
     if (run === undefined) return;
     const timer = setTimeout(() => kill(run, 'it did not stop'), STOP_MS_MAX);
+    // The worker may end before it answers.
     await run.channel.remote.enter('stop').catch(() => {});
     if (run.child.connected) run.child.disconnect();
     await run.exited;
@@ -172,16 +174,16 @@ export class WorkerProcess {
     run.channel.end(new Error(`the worker has ended (${why})`));
     run.silenceMs = undefined;
     if (this.isStopping) return;
-    const isRepeated = performance.now() - this.endedMs < 2 * RESTART_LAST_MS;
-    this.pauseMs = isRepeated ? Math.min(2 * this.pauseMs, RESTART_LAST_MS) : RESTART_FIRST_MS;
+    if (performance.now() - this.endedMs >= 2 * RESTART_LAST_MS) this.pauses.reset();
+    const pauseMs = this.pauses.next();
     this.endedMs = performance.now();
     this.trouble = why;
     this.parts.log.error('a worker has ended, and will be started again', {
       reason: why,
-      'pause-ms': this.pauseMs,
+      'pause-ms': pauseMs,
     });
     this.parts.ended(why);
-    this.restart = setTimeout(() => void this.startAgain(), this.pauseMs);
+    this.restart = setTimeout(() => void this.startAgain(), pauseMs);
   }
 
   private async startAgain(): Promise<void> {

@@ -28,8 +28,7 @@ class Dashboard implements Protocol {
   private readonly reports: MemberReports;
   private front: Promise<DashboardFront> | undefined;
   private parts: Promise<DashboardPart[]> | undefined;
-  /** Defined once the member serves. */
-  private timer: NodeJS.Timeout | undefined;
+  private isServing = false;
 
   constructor(host: Host, settings: DashboardSettings, capabilities: readonly Capability[]) {
     this.capabilities = capabilities;
@@ -48,13 +47,16 @@ class Dashboard implements Protocol {
   }
 
   serve(): void {
-    this.timer = setInterval(() => this.tick(), TICK_MS).unref();
-    this.clock.note(this.host.service.revision);
+    const { service, tasks } = this.host;
+    this.isServing = true;
+    this.clock.note(service.revision);
+    tasks.every('read the metrics for the dashboard', TICK_MS, () => {
+      this.clock.note(service.revision);
+      return this.history.tick();
+    });
   }
 
-  stop(): void {
-    clearInterval(this.timer);
-  }
+  stop(): void {}
 
   private capabilityParts(): Promise<DashboardPart[]> {
     const { host } = this;
@@ -64,25 +66,12 @@ class Dashboard implements Protocol {
     return this.parts;
   }
 
-  private tick(): void {
-    const { service, log } = this.host;
-    this.clock.note(service.revision);
-    this.history
-      .tick()
-      .catch((error: Error) =>
-        log.warn('the dashboard could not read the metrics', { error: error.message }),
-      );
-  }
-
   private async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { host, settings, clock, reports } = this;
     try {
       this.front ??= Promise.all([import('./dashboard-front.ts'), this.capabilityParts()]).then(
         ([{ DashboardFront }, capabilities]) =>
-          new DashboardFront(
-            { host, settings, capabilities, clock, reports },
-            () => this.timer !== undefined,
-          ),
+          new DashboardFront({ host, settings, capabilities, clock, reports }, () => this.isServing),
       );
       await (await this.front).handle(request, response);
     } catch (error) {

@@ -1,6 +1,6 @@
 /** A profile of this process's main thread, in the format that Chrome's developer tools open. */
-import { setTimeout as delay } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
+import { UNREF } from '@synod/runtime/time/waiting.ts';
 
 /** With the default of 1 ms, a long profile of a busy member would exceed a message between members. */
 const SAMPLE_MICROSECONDS = 4_000;
@@ -31,7 +31,7 @@ async function take(milliseconds: number): Promise<string> {
     await session.post('Profiler.enable');
     await session.post('Profiler.setSamplingInterval', { interval: SAMPLE_MICROSECONDS });
     await session.post('Profiler.start');
-    await delay(milliseconds, undefined, { ref: false });
+    await UNREF.sleep(milliseconds);
     const { profile } = await session.post('Profiler.stop');
     // V8 names a regular expression by its pattern, which may come from a client's filter.
     for (const { callFrame } of profile.nodes)

@@ -4,9 +4,9 @@ import { askAll, question } from '@synod/coordination/control/questions.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { LoadTables } from '../../base/admission/lanes.ts';
 import type { RecentLog } from '../../base/log/recent-log.ts';
+import { answerOrNothing } from '../../host/answer-or-nothing.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
-import { inTime } from '../../host/in-time.ts';
 import { OwnCallError } from '../../host/own-calls.ts';
 import { type DebugReport, DIAGNOSTIC_CALLS, PROFILE_MS_MAX, REPORT_MS_MAX } from './declared-calls.ts';
 import type { LargestPrefixes } from './largest-prefixes.ts';
@@ -22,7 +22,9 @@ export function serveDiagnostics(host: Host, log: RecentLog, workers: readonly D
   const { members, service } = host;
   let prefixes: LargestPrefixes | undefined;
   members.serve(LOAD_TABLES, async () => {
-    const ofWorkers = workers.map(async ({ remote }) => (await inTime(remote.loads(), WORKER_LOAD_MS)) ?? []);
+    const ofWorkers = workers.map(
+      async ({ remote }) => (await answerOrNothing(remote.loads(), WORKER_LOAD_MS)) ?? [],
+    );
     return (await Promise.all([host.loads.tables(), ...ofWorkers])).flat();
   });
   members.serve(DEBUG_REPORT, async (profileMs) =>

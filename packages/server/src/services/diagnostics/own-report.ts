@@ -2,12 +2,13 @@
 
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
+import type { TaskRecord } from '@synod/coordination/waiting/tasks.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { LoadTables } from '../../base/admission/lanes.ts';
-import { disclosed } from '../../base/log/disclosure.ts';
+import { disclosed, disclosedText } from '../../base/log/disclosure.ts';
 import type { RecentLog } from '../../base/log/recent-log.ts';
 import { releaseVersion } from '../../base/release/release-version.ts';
 import type { Host } from '../../host/host.ts';
-import { inTime } from '../../host/in-time.ts';
 import { memoryLimitOf } from '../../host/memory-limit.ts';
 import { cpuProfile } from './cpu-profile.ts';
 import { type DebugReport, REPORT_MS_MAX } from './declared-calls.ts';
@@ -27,7 +28,11 @@ const PUBLIC_LABEL =
 
 export interface DiagnosedWorker {
   readonly number: number;
-  readonly remote: { loads(): Promise<LoadTables[]>; profile(milliseconds: number): Promise<string> };
+  readonly remote: {
+    loads(): Promise<LoadTables[]>;
+    tasks(): Promise<TaskRecord[]>;
+    profile(milliseconds: number): Promise<string>;
+  };
 }
 
 /** By the name of the file. */
@@ -50,10 +55,13 @@ export async function ownReport(
     'health.json': async () => json(disclosed(await host.health.judge({ without: [] }), /./)),
     'log.jsonl': () => log.lines.join(''),
     'metrics.prom': () => publicMetrics(host),
+    'tasks.json': async () => json(shownTasks(await host.tasks.list())),
   };
   const profiles: Parts = { 'member.cpuprofile': () => cpuProfile(profileMs, host.config.electionTimeoutMs) };
-  for (const { number, remote } of workers)
+  for (const { number, remote } of workers) {
+    parts[`worker-${number}-tasks.json`] = async () => json(shownTasks(await remote.tasks()));
     profiles[`worker-${number}.cpuprofile`] = () => remote.profile(profileMs);
+  }
   // The profiles come last, because their start holds the thread and would distort the others.
   const contents = await packed(parts, PART_MS_MAX);
   if (profileMs > 0) contents.push(...(await packed(profiles, profileMs + PART_MS_MAX)));
@@ -61,8 +69,7 @@ export async function ownReport(
   const notes = host.service.hasLeader ? [] : ['It has no leader.'];
   let room = REPORT_LENGTH_MAX;
   for (const { name, content } of contents) {
-    if (typeof content !== 'string')
-      notes.push(`${name} is missing: ${content?.message ?? 'it took too long'}.`);
+    if (typeof content !== 'string') notes.push(`${name} is missing: ${content.message}.`);
     else if (content.length > room)
       notes.push(`${name} is missing: it is too large. Try a shorter --profile.`);
     else {
@@ -73,21 +80,24 @@ export async function ownReport(
   return { files, notes };
 }
 
-/** A content is undefined if it is late. */
-function packed(
-  parts: Parts,
-  timeoutMs: number,
-): Promise<{ name: string; content: string | Error | undefined }[]> {
+function packed(parts: Parts, timeoutMs: number): Promise<{ name: string; content: string | Error }[]> {
   const pack = async (make: Parts[string]) => (await promisify(gzip)(await make())).toString('base64');
   return Promise.all(
     Object.entries(parts).map(async ([name, make]) => ({
       name,
-      content: await inTime(
-        pack(make).catch((error: Error) => error),
-        timeoutMs,
-      ),
+      content: await withTimeout(pack(make), timeoutMs, 'it').catch((error: Error) => error),
     })),
   );
+}
+
+function shownTasks(records: readonly TaskRecord[]): object[] {
+  const time = (atMs: number | undefined) => (atMs === undefined ? null : new Date(atMs));
+  return records.map(({ task, runningSinceMs, lastSuccessMs, lastError }) => ({
+    task,
+    runningSince: time(runningSinceMs),
+    lastSuccess: time(lastSuccessMs),
+    lastError: lastError ? { at: time(lastError.atMs), message: disclosedText(lastError.message) } : null,
+  }));
 }
 
 /** No shared flag is a secret, because `synod health` shows them. */

@@ -46,6 +46,7 @@ export async function judge(
   const [ofCapabilities, ofCluster, ages] = await Promise.all([
     askCapabilities(ports, survey, without),
     findingsOf(host.checks.ofCluster),
+    // The verdict does without these figures.
     backupAges(host).catch(() => undefined),
   ]);
   const findings = [

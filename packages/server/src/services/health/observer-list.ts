@@ -1,11 +1,12 @@
 /** The roster joined with what the leader has heard, and the calls behind `synod observer`. Runs at members only. */
 
-import { setTimeout as delay } from 'node:timers/promises';
 import { HOPS_MAX } from '@synod/consensus';
 import { type ObserverFacts, observersModule } from '@synod/coordination/observers/observers-module.ts';
 import type { ObserverPresence, ObserverSighting } from '@synod/coordination/service/observers/sighting.ts';
+import { ignoreTimeout } from '@synod/coordination/waiting/waits.ts';
 import type { ListedObserver, ObserverState } from '@synod/dashboard/glance/observer-tree.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { UNREF } from '@synod/runtime/time/waiting.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { parseJsonInput } from '../../host/json-input.ts';
@@ -23,12 +24,10 @@ export interface ObserverCensus extends ObserverPresence {
 
 export async function listObservers({ observers, service }: Host): Promise<ListedObserver[]> {
   if (observers.roster.size === 0) return [];
+  const survey = () => new Promise<ObserverPresence | string>((done) => observers.survey(done));
   const heard =
     service.hasLeader &&
-    (await Promise.race([
-      new Promise<ObserverPresence | string>((done) => observers.survey(done)),
-      delay(LEADER_TIMEOUT_MS, undefined, { ref: false }),
-    ]));
+    (await UNREF.withTimeout(survey(), LEADER_TIMEOUT_MS, 'the survey').catch(ignoreTimeout));
   return listedIn({
     members: await membersOf(service),
     roster: observers.roster.list(),

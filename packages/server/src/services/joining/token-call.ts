@@ -1,7 +1,6 @@
 /** Calls a cluster with a token. The secret goes only to a server whose certificate comes from the pinned authority (MC1). */
 
 import { get } from 'node:https';
-import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { parseEndpoint } from '@synod/client/endpoint.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
@@ -9,6 +8,7 @@ import { type ActionInput, type ActionOutput, callOwn, type OwnService } from '@
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import { shortAnswerTo } from '@synod/network/http1/short-answer.ts';
 import { certificateBlocks } from '@synod/network/tls/pem-file.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { AUTHORITY_PATH, JoinRefusal, type JoinToken, newTokenAdvice, pinOf } from './join-token.ts';
 
 const DIAL_TIMEOUT_MS = 10_000;
@@ -50,10 +50,9 @@ export async function callWithToken<Actions, Name extends keyof Actions & string
     nameOf: () => 'the token',
   });
   const request = Object.assign({ tokenId: token.id, tokenSecret: token.secret }, input);
-  const endMs = performance.now() + BUSY_MS_MAX;
   let toldReason = '';
   try {
-    for (;;) {
+    const attempt = async (waitedMs: () => number) => {
       try {
         return {
           output: await callOwn(client, service, action, request, { waitMs: CALL_TIMEOUT_MS }),
@@ -61,14 +60,15 @@ export async function callWithToken<Actions, Name extends keyof Actions & string
         };
       } catch (error) {
         if (!(error instanceof CallFailure)) throw error;
-        if (error.kind !== 'call' || !BUSY.has(error.status.code) || performance.now() > endMs)
+        if (error.kind !== 'call' || !BUSY.has(error.status.code) || waitedMs() > BUSY_MS_MAX)
           throw new JoinRefusal(error.message);
         if (error.message !== toldReason)
           tellWaiting?.(`tries again for up to ${BUSY_MS_MAX / 1000} s: ${error.message}`);
         toldReason = error.message;
       }
-      await delay(PAUSE_MS);
-    }
+      return undefined;
+    };
+    return await pollUntil(attempt, { everyMs: PAUSE_MS });
   } finally {
     client.close();
   }

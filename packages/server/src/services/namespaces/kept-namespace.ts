@@ -1,10 +1,10 @@
 /** One namespace at one member, host or not: keeps its group and its port, and finds a host for each connection. */
 import { hash } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
 import { MEMBER_CALLER, placementsModule } from '@synod/coordination';
 import { type Namespace, namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
 import { type Log, withFacts } from '@synod/runtime/log/log.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import type { PlacedGroup } from '../../engine/groups/groups-api.ts';
 import type { Listener } from '../../host/listeners.ts';
 import { submit } from '../../host/service-calls.ts';
@@ -160,7 +160,7 @@ export class KeptNamespace implements NamespaceKeeper {
       if (!this.placed.isHost || waitedMs > OWN_COPY_WAIT_MS)
         for (const member of this.placed.route)
           if (!streams.isSilent(member) && (await routeTo(streams, { member, group }, socket))) return;
-      await delay(Math.max(POLL_MS, waitedMs / 4));
+      await sleep(Math.max(POLL_MS, waitedMs / 4));
     }
     socket.destroy();
   }

@@ -1,9 +1,9 @@
 /** The namespaces of one process: follows their list in group 0, and answers the other members about them. */
 
 import type { Socket } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
 import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { degraded, type HealthFinding } from '../../host/health.ts';
 import { KeptNamespace } from './kept-namespace.ts';
 import { POLL_MS, REVIEW_MS } from './limits.ts';
@@ -18,12 +18,11 @@ export class KeptNamespaces {
   private readonly around: NamespaceParts;
   /** By group. */
   private readonly kept = new Map<string, KeptNamespace>();
-  private readonly timer: NodeJS.Timeout;
   private isEnding = false;
 
   constructor(around: NamespaceParts) {
     this.around = around;
-    this.timer = setInterval(() => this.review(), REVIEW_MS).unref();
+    around.host.tasks.every('open and close namespaces', REVIEW_MS, () => this.review());
     addNamespaceMetrics(around.host.metrics, this.kept);
   }
 
@@ -99,12 +98,11 @@ export class KeptNamespaces {
       ...all.map(({ served }) => served?.vacate()),
       ...[...hosts].map((id) => members.ask(id, ABOUT_KEPT, question)),
     ]);
-    while (all.some(({ passed }) => passed.size > 0)) await delay(POLL_MS);
+    await pollUntil(() => all.every(({ passed }) => passed.size === 0), { everyMs: POLL_MS });
   }
 
   stop(): void {
     this.isEnding = true;
-    clearInterval(this.timer);
     for (const kept of this.kept.values()) kept.end();
   }
 

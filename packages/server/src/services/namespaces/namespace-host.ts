@@ -89,6 +89,7 @@ export function namespaceHost(
     members: host.members,
     disk: host.disk,
     loads: host.loads,
+    tasks: host.tasks,
   };
 }
 

@@ -41,6 +41,7 @@ export class Namespaces implements Protocol {
 
   review(): void {
     if (this.keepsNone) return;
+    // It rejects while the member starts or stops.
     this.load().then(
       (kept) => kept.review(),
       () => {},

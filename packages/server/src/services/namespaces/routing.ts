@@ -27,9 +27,11 @@ export async function routeTo(
   socket: Socket,
 ): Promise<boolean> {
   const request: RouteRequest = { group, client: clientFactsOf(socket) };
+  // After a failure, the caller tries the next host.
   const stream = await streams.open(member, ROUTE_STREAM).catch(() => undefined);
   if (stream === undefined) return false;
   stream.setNoDelay(true).write(frameOf(Buffer.from(JSON.stringify(request))));
+  // No answer counts as a refusal.
   const answer = await firstFrame(stream, ANSWER_MS + streams.travelMs(member)).catch(() => undefined);
   if (answer === undefined || socket.destroyed) {
     stream.destroy();

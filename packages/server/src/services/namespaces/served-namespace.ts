@@ -1,7 +1,6 @@
 /** A namespace at one of its hosts, for as long as the copy is open: its protocol, its clients, and what it takes from group 0. */
 
 import type { Socket } from 'node:net';
-import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { MEMBER_CALLER } from '@synod/coordination';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
@@ -11,6 +10,7 @@ import {
   namespacesModule,
 } from '@synod/coordination/namespaces/namespaces-module.ts';
 import { dismiss } from '@synod/network/sockets/dismissal.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import type { GroupState, PlacedGroup, ServedCopy } from '../../engine/groups/groups-api.ts';
 import type { Protocol } from '../../host/host.ts';
 import type { OldSecret, Revocation } from '../../host/old-secrets.ts';
@@ -150,7 +150,7 @@ export class ServedNamespace implements ServedCopy {
     const leaving = [...this.clients].flatMap(([socket, member]) =>
       (from ?? member) === member ? socket : [],
     );
-    for (let untold = leaving; leaving.some(({ destroyed }) => !destroyed); await delay(POLL_MS))
+    for (let untold = leaving; leaving.some(({ destroyed }) => !destroyed); await sleep(POLL_MS))
       untold = untold.filter((socket) => !socket.destroyed && !dismiss(socket));
   }
 

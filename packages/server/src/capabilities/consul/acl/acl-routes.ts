@@ -57,6 +57,7 @@ export function aclRoutes(kvPrefix: string): readonly ConsulRoute[] {
       const accounts = await AclAccounts.open(call, names);
       if (method === 'GET') return handle(accounts);
       const change = lastChange.then(() => handle(accounts));
+      // The caller gets the error.
       lastChange = change.catch(() => {});
       return change;
     },

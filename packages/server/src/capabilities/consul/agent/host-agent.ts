@@ -1,9 +1,9 @@
 /** An enrolled agent: its ports, its heartbeats, and what it keeps up to date. Knows no flag and no signal. */
 import type { Socket } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Http1Connections } from '@synod/network/http1/connections.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { refuse } from '../../../base/flags/config-problem.ts';
 import type { Listener } from '../../../host/listeners.ts';
 import type { TargetRules } from '../checks/target-rules.ts';
@@ -209,7 +209,8 @@ export class HostAgent {
   }
 
   private async repeat(pauseMs: () => number, work: () => Promise<void>): Promise<void> {
-    while (await sleep(pauseMs(), true, { signal: this.stopping.signal }).catch(() => false)) await work();
+    const { signal } = this.stopping;
+    for (await sleep(pauseMs(), signal); !signal.aborted; await sleep(pauseMs(), signal)) await work();
   }
 
   private async heartbeat(): Promise<void> {

@@ -127,6 +127,7 @@ export class NodeKeeper {
 
   private inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
     const result = this.turn.then(work);
+    // The caller gets the error.
     this.turn = result.catch(() => {});
     return result;
   }

@@ -54,7 +54,8 @@ interface Differences {
 export class SdkInstances {
   private readonly host: Host;
   private stream: WatchStream | undefined;
-  private ticker: NodeJS.Timeout | undefined;
+  /** Defined from the start to the stop. */
+  private endTask: (() => void) | undefined;
   private soon: NodeJS.Timeout | undefined;
   private isLooking = false;
   private keyChanges = 0;
@@ -69,14 +70,16 @@ export class SdkInstances {
   }
 
   start(): void {
-    this.ticker = setInterval(() => this.look(), LOOK_EVERY_MS).unref();
+    const { tasks, namespace } = this.host;
+    const task = `copy the SDK's instances into the catalogue${namespace ? ` of ${namespace.name}` : ''}`;
+    this.endTask = tasks.every(task, LOOK_EVERY_MS, () => this.look());
     void this.look();
   }
 
   stop(): void {
-    clearInterval(this.ticker);
+    this.endTask?.();
     clearTimeout(this.soon);
-    this.ticker = undefined;
+    this.endTask = undefined;
     this.unwatch();
   }
 
@@ -107,7 +110,7 @@ export class SdkInstances {
 
   private async look(): Promise<void> {
     const { service } = this.host;
-    if (this.isLooking || this.ticker === undefined || !service.hasLeader) return;
+    if (this.isLooking || this.endTask === undefined || !service.hasLeader) return;
     if (this.stream === undefined) this.watch();
     const state = [
       this.keyChanges,
@@ -120,7 +123,7 @@ export class SdkInstances {
     try {
       const changes = await this.changes();
       if (changes?.length === 0) this.settled = state;
-      while (changes !== undefined && changes.length > 0 && this.ticker !== undefined) {
+      while (changes !== undefined && changes.length > 0 && this.endTask !== undefined) {
         const steps = changes.splice(0, INSTANCES_A_COMMAND).flat();
         const command = { module: 'catalogue', kind: 'change', steps } as const;
         if ((await submit(service, catalogueModule, command, MEMBER_CALLER)).kind !== 'catalogueChanged')

@@ -38,6 +38,7 @@ export class Recursors {
     const ask = over === 'udp' ? askOverUdp : askOverTcp;
     return this.limited(async () => {
       for (const server of this.servers) {
+        // After a failure, the next server is asked.
         const answer = await ask(server, bytes, AbortSignal.timeout(ANSWER_MAX_MS)).catch(() => undefined);
         if (answer !== undefined && FINAL_CODES.includes(answer[3]! & 0xf)) return answer;
       }

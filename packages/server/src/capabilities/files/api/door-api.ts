@@ -1,6 +1,7 @@
 /** How the wire protocols of the file store, its *doors*, are mounted in its worker thread. */
 
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
+import type { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
 import type { RemoteCalls } from '../../../engine/threads/call-channel.ts';
 
@@ -20,6 +21,7 @@ export interface DoorHost<Calls> {
   readonly files: FileAccess;
   readonly member: RemoteCalls<Calls>;
   readonly log: Pick<Log, 'debug' | 'info' | 'warn' | 'error'>;
+  readonly tasks: Tasks;
   /** Whether this member leads the store's group, for work that one member should do. */
   isLeader(): Promise<boolean>;
   /** See `ClusterTime`. */

@@ -168,6 +168,7 @@ export class FileBackup implements BackupShare {
   private async fetch(blob: SizedBlob, block: number): Promise<Uint8Array | undefined> {
     const { host, streams } = this.parts;
     for (const member of this.sources.filter((source) => host.reaches(source))) {
+      // After a failure, the next member is asked.
       const answer = await streams.call(member, { kind: 'fetch', blob, block }).catch(() => undefined);
       if (!BLOB_FORMAT.isGoodBlock(blob, block, answer?.bytes)) continue;
       this.sources = [...new Set([member, ...this.sources])];

@@ -66,6 +66,7 @@ export class BlobStreams {
   }
 
   private async open(member: string): Promise<Socket | undefined> {
+    // The member may be down. The caller treats it so.
     const stream = await this.streams.open(memberId(member), STREAM_NAME).catch(() => undefined);
     const destroy = () => stream?.destroy();
     return stream?.on('timeout', destroy).on('end', destroy);

@@ -11,6 +11,7 @@ import type {
 } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.ts';
 import type { ClusterTime } from '@synod/coordination/state/cluster-time.ts';
+import type { TaskRecord } from '@synod/coordination/waiting/tasks.ts';
 import type { Log, LogFacts } from '@synod/runtime/log/log.ts';
 import type { AdmissionFigures } from '../../../base/admission/admission.ts';
 import type { LoadTables } from '../../../base/admission/lanes.ts';
@@ -56,6 +57,7 @@ export interface FileThreadCalls {
   /** See `BlobShelf.writeTrouble`. */
   writeTrouble(mustTry: boolean): Promise<string | undefined>;
   figures(): AdmissionFigures;
+  tasks(): Promise<TaskRecord[]>;
   load(): LoadTables;
   shutDown(): Promise<void>;
 }

@@ -1,6 +1,5 @@
 /** Runs the courier of the buckets' events in the member's thread, and reports what waits. */
 import { randomUUID } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
 import { MEMBER_CALLER } from '@synod/coordination';
 import { type DeliveryTrouble, EventCourier } from '@synod/coordination/files/event-courier.ts';
 import type { FileStatePort } from '@synod/coordination/files/model/blob-upkeep.ts';
@@ -8,6 +7,7 @@ import type { BucketEvent, EventBacklog, EventBatch } from '@synod/coordination/
 import { ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { WAITING_EVENTS_MAX } from '@synod/coordination/files/model/limits.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { UNREF } from '@synod/runtime/time/waiting.ts';
 import { failure, type HealthFinding, warning } from '../../../host/health.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { OwnCallError } from '../../../host/own-calls.ts';
@@ -33,7 +33,6 @@ export class EventDelivery {
   private readonly courier: EventCourier;
   private readonly totals = { delivered: 0, dropped: 0 };
   private backlogs: readonly EventBacklog[] = [];
-  private timer: NodeJS.Timeout | undefined;
   private isWoken = false;
 
   constructor(parts: DeliveryParts) {
@@ -41,7 +40,7 @@ export class EventDelivery {
     this.parts = parts;
     this.holds = new HostHolds(host, 'hold-events');
     const change: FileStatePort['change'] = async (kind, input) => {
-      while (this.holds.isHeld) await delay(HELD_POLL_MS, undefined, { ref: false });
+      while (this.holds.isHeld) await UNREF.sleep(HELD_POLL_MS);
       return await this.holds.counted(() => state.change(kind, input));
     };
     this.courier = new EventCourier({
@@ -57,20 +56,16 @@ export class EventDelivery {
         );
       },
       timeOfDayMs: host.time.passedMs,
-      sleep: (milliseconds) => delay(milliseconds, undefined, { ref: false }),
+      sleep: UNREF.sleep,
     });
     this.addMetrics();
   }
 
   start(): void {
-    this.timer = setInterval(() => {
+    this.parts.host.tasks.every('look for events of files', ROUND_MS, () => {
       this.wake();
-      void this.look();
-    }, ROUND_MS).unref();
-  }
-
-  stop(): void {
-    clearInterval(this.timer);
+      return this.look();
+    });
   }
 
   readonly wake = (): void => {

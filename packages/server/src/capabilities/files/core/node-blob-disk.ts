@@ -1,10 +1,10 @@
 /** The directory of blobs in the file system. */
 import { type FileHandle, mkdir, open, readdir, rename, stat, statfs, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { BlobDisk } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { RAISE_OPEN_FILES } from '@synod/network/sockets/connection-budget.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { UncachedWriter } from '@synod/runtime/volume/uncached-writer.ts';
 import { floorOf, spaceIn } from '@synod/runtime/volume/volume-space.ts';
 import { JobSlots } from './job-slots.ts';
@@ -154,7 +154,7 @@ export class NodeBlobDisk implements BlobDisk {
           message,
         );
       }
-      await delay(DESCRIPTOR_RETRY_MS);
+      await sleep(DESCRIPTOR_RETRY_MS);
     }
   }
 

@@ -1,6 +1,5 @@
 /** The blob keeper in the file store's thread. The doors get it before it is open. */
 import { randomUUID } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
 import { BlobKeeper } from '@synod/coordination/files/blobs/blob-keeper.ts';
 import type {
   BlobAnswer,
@@ -13,15 +12,16 @@ import type { FileAccess } from '@synod/coordination/files/model/file-access.ts'
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { BLOB_TUNING } from '@synod/coordination/files/model/limits.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import type { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import { crc32 } from '@synod/runtime/checksums/fast-crc.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
+import { pollUntil, sleep } from '@synod/runtime/time/waiting.ts';
 import type { BlobStreams } from './blob-streams.ts';
 import type { MemberThreadCalls } from './core-calls.ts';
 import { type BlobDiskOptions, NodeBlobDisk } from './node-blob-disk.ts';
 import { freeBytesNow, type ThreadCalls } from './thread-calls.ts';
 
-const OPENING_WAIT_MS = 7_000;
-const OPENING_POLL_MS = 20;
+const OPENING = { everyMs: 20, timeoutMs: 7_000 };
 /** A failing disk may have millions of bad files. After this many, each thousandth is logged. */
 const DAMAGES_LOGGED = 100;
 /** The share of the thread's memory for the buffers of uploads. Their copies and garbage take several times as much. */
@@ -61,24 +61,21 @@ export class ThreadKeeper {
     this.bufferedBytesMax = Math.min(BUFFERED_SHARE * memoryBytes, BLOB_TUNING.bufferedBytesMax);
   }
 
-  async keep(owner: DiskOwner, disk: Omit<BlobDiskOptions, 'failed'>): Promise<void> {
+  async keep(owner: DiskOwner, disk: Omit<BlobDiskOptions, 'failed'>, tasks: Tasks): Promise<void> {
     const keeper = await BlobKeeper.open(this.ports(owner, disk));
     this.keeper = keeper;
     this.firstDisks = untilEnoughDisks(keeper);
-    setInterval(
-      () => void this.calls.remote.report({ view: keeper.life.watch.view, totals: this.totals }),
-      BLOB_TUNING.roundMs,
+    tasks.every('report the state of blobs', BLOB_TUNING.roundMs, () =>
+      this.calls.remote.report({ view: keeper.life.watch.view, totals: this.totals }),
     );
     this.log.info('the file store is open', { disk: keeper.life.disk, directory: disk.directory });
-    await keeper.run();
+    await keeper.run(tasks);
   }
 
   async whenOpen(): Promise<BlobKeeper> {
-    for (let waitedMs = 0; this.keeper === undefined; waitedMs += OPENING_POLL_MS) {
-      if (waitedMs >= OPENING_WAIT_MS) throw new FileRefusal('unavailable');
-      await delay(OPENING_POLL_MS);
-    }
-    return this.keeper;
+    const keeper = this.keeper ?? (await pollUntil(() => this.keeper, OPENING));
+    if (keeper === undefined) throw new FileRefusal('unavailable');
+    return keeper;
   }
 
   async serve(request: BlobRequest): Promise<BlobAnswer> {
@@ -111,7 +108,7 @@ export class ThreadKeeper {
       checksum: crc32,
       uniqueText: () => randomUUID(),
       nowMs: () => performance.now(),
-      sleep: (milliseconds) => delay(milliseconds),
+      sleep,
       observe: (event) => this.observe(event),
     };
   }
@@ -139,9 +136,8 @@ export class ThreadKeeper {
 
 /** The members of a new cluster announce their disks one by one. The first writes wait for that instead of failing. */
 async function untilEnoughDisks({ life }: BlobKeeper): Promise<void> {
-  for (let waitedMs = 0; waitedMs < OPENING_WAIT_MS; waitedMs += OPENING_POLL_MS) {
+  await pollUntil(() => {
     const { disks, receiptsNeeded } = life.watch.view;
-    if (disks.filter(({ status }) => status === 'in').length >= receiptsNeeded) return;
-    await delay(OPENING_POLL_MS);
-  }
+    return disks.filter(({ status }) => status === 'in').length >= receiptsNeeded;
+  }, OPENING);
 }

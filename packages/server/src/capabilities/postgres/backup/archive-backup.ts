@@ -179,6 +179,7 @@ export class ArchiveBackup implements BackupShare {
     const directory = join(groups.directoryOf(this.group), REPLAYS_DIRECTORY, randomUUID());
     let failure: Error | undefined;
     const archive = new WalArchive(directory, { changed() {}, failed: (error) => (failure = error) });
+    // What stays is only a copy of the journal.
     ended.addEventListener('abort', () => rm(directory, { recursive: true, force: true }).catch(() => {}));
     archive.apply(groups.entriesAfter(this.group, 0) ?? []);
     await archive.files.written();

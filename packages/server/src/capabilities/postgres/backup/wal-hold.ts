@@ -25,7 +25,7 @@ export class WalHold {
   }
 
   /** Tells the schedule of a new database. An idle archive would not notice that a backup has its WAL, or that the disk has filled. */
-  follow(current: () => WalArchive | undefined, stopped: AbortSignal): void {
+  follow(current: () => WalArchive | undefined): void {
     if (this.host.config.backups.schedule === undefined) return;
     this.host.members.serve(PRESENT_LOGS, () => {
       const { database, phase, reign } = current()?.state ?? {};
@@ -35,20 +35,20 @@ export class WalHold {
       return phase === 'serving' ? [logOf(database)] : [];
     });
     let lastLsn = 0;
-    const timer = setInterval(async () => {
+    this.host.tasks.every('release the WAL that backups have saved', REFRESH_MS, async () => {
       await this.refresh();
       const archive = current();
       const lsn = archive?.state.database ? segmentStart(this.heldFromLsn(archive.content)) : 0;
       // It trims whenever it saves. After a failure the group's own next save fails too, and reports that.
       if (lsn > lastLsn) archive?.persist(() => {});
       lastLsn = lsn;
-    }, REFRESH_MS).unref();
-    stopped.addEventListener('abort', () => clearInterval(timer));
+    });
   }
 
   async refresh(): Promise<void> {
     const { members, service, config } = this.host;
     const { schedule } = config.backups;
+    // Without an answer, the last known spans stay.
     const known = schedule && (await members.ask(service.memberId, HISTORY, []).catch(() => undefined));
     if (schedule && known) this.saved = savedSpans(known.events, schedule.target);
   }

@@ -2,8 +2,8 @@
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { type FileHandle, open, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { syncPath } from '@synod/network/files/durable-files.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { EXIT_FAILED } from '../../../terminal/process/exit-codes.ts';
 import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import { BACKUP_MAGIC } from '../log/archive-image.ts';
@@ -79,7 +79,7 @@ async function follow(
   let position = from;
   let connection: SqlConnection | undefined;
   for (let isLast = false; !isLast; ) {
-    await delay(FOLLOW_INTERVAL_MS, undefined, { signal }).catch(() => {});
+    await sleep(FOLLOW_INTERVAL_MS, signal);
     isLast = signal.aborted;
     try {
       connection ??= await connectAsOperator({ ...url, hosts });

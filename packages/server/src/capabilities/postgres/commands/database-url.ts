@@ -5,8 +5,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { connect, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect as connectSecurely } from 'node:tls';
 import { tlsFailureText } from '@synod/client/dial.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { OPERATOR_PARAMETER, OPERATOR_VERSION } from '../proxy/operator-requests.ts';
-import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import { int32, message, OPENING } from '../wire/messages.ts';
 import { passwordSecret } from '../wire/scram.ts';
@@ -94,8 +94,8 @@ export async function connectTo(
       ? connect(`${host}/.s.PGSQL.${port}`)
       : connect({ host, port, noDelay: true });
     try {
-      const stream = await inTime(secured(socket, host, url.options), CONNECT_TIMEOUT_MS, 'connecting');
-      return await inTime(
+      const stream = await withTimeout(secured(socket, host, url.options), CONNECT_TIMEOUT_MS, 'connecting');
+      return await withTimeout(
         SqlConnection.open(stream, { version: OPENING.version3, parameters }, passwordSecret(url.password)),
         SILENCE_MS,
         'the login',

@@ -1,5 +1,6 @@
 /** `synod postgres upgrade`: has the primary upgrade the database, and follows that through whichever member answers. */
-import { setTimeout as delay } from 'node:timers/promises';
+
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import type { OperatorRequest, PostgresStatus } from '../proxy/operator-requests.ts';
 import type { UpgradeProgress } from '../roles/upgrade-terms.ts';
@@ -56,7 +57,7 @@ async function untilDecided(members: AnyMember, attempt: UpgradeProgress): Promi
     sayOnStderr('Cancelling. Another Ctrl-C ends this command without waiting for that.');
   };
   process.once('SIGINT', cancel);
-  for (const shown = { lines: 0, bytes: 0 }; ; await delay(WATCH_MS)) {
+  for (const shown = { lines: 0, bytes: 0 }; ; await sleep(WATCH_MS)) {
     const asked: string = kind;
     const view = await members.insist<UpgradeView>({ kind, id, member });
     if (asked === kind && view.progress !== null) kind = 'upgradeProgress';
@@ -79,7 +80,7 @@ async function untilDecided(members: AnyMember, attempt: UpgradeProgress): Promi
 /** Does not wait for a standby that is down or has a problem. */
 async function untilServed(members: AnyMember, major: number): Promise<void> {
   console.log(`Decided: the database has PostgreSQL ${major}. The members unpack it.`);
-  for (const shown = new Set<string>(); ; await delay(WATCH_MS)) {
+  for (const shown = new Set<string>(); ; await sleep(WATCH_MS)) {
     const { primary, members: all } = await members.insist<PostgresStatus>({ kind: 'status' });
     const late = all.filter(({ role, version = '' }) =>
       role === 'primary' || role === 'standby' ? Number.parseInt(version, 10) !== major : role !== 'witness',
@@ -118,7 +119,7 @@ class AnyMember {
   }
 
   async insist<Answer>(request: OperatorRequest): Promise<Answer> {
-    for (const deadline = performance.now() + UNREACHABLE_MS; ; await delay(QUESTION_MS))
+    for (const deadline = performance.now() + UNREACHABLE_MS; ; await sleep(QUESTION_MS))
       try {
         return await this.ask(request);
       } catch (error) {

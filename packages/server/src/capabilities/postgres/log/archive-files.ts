@@ -173,6 +173,7 @@ export class ArchiveFiles {
       this.queued.delete(write);
       this.queuedBytes -= write.end - write.offset;
     });
+    // `failed` has reported it.
     this.writing.catch(() => {});
   }
 }

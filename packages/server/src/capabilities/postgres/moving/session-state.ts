@@ -173,6 +173,7 @@ export async function restoreSession(
   await connection.exchange(set('client_encoding', state.encoding), SYNC);
   if (unnamedStatement !== undefined) {
     const parse = message(REQUEST.parse, Buffer.from(unnamedStatement, 'base64'));
+    // A statement that no longer parses is dropped below.
     const unnamed = await shapeOf(connection, [''], parse).catch(() => undefined);
     if (unnamed !== undefined && (shapes === undefined || unnamed === shapes.unnamed)) return;
   }

@@ -9,10 +9,10 @@ import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
 import { createSecureServer, type SecureServer } from '@synod/network/tls/secure-server.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import type { RefusalLog } from '@synod/runtime/log/refusal-log.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { tlsOfPort } from '../../../host/port-tls.ts';
 import { KEEPALIVE_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
-import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import { fatal, OPENING, SQL_STATE, SqlFailure } from '../wire/messages.ts';
 import { hangUp } from './router.ts';
@@ -97,7 +97,7 @@ export class SqlPorts {
     socket.once('close', () => this.sockets.delete(socket));
     const client = new MessageStream(socket);
     try {
-      const opening = await inTime(negotiate(client, offer), STARTUP_TIMEOUT_MS, 'the startup message');
+      const opening = await withTimeout(negotiate(client, offer), STARTUP_TIMEOUT_MS, 'the startup message');
       if (opening === 'tls')
         present(this.secure, 'only a port with a certificate offers TLS').server.emit(
           'connection',

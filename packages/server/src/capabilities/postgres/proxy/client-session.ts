@@ -3,10 +3,10 @@
 import type { Duplex } from 'node:stream';
 import { present } from '@synod/coordination/state/present.ts';
 import { readDirectly, writeDirectly } from '@synod/network/sockets/direct-io.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { cannotMove, captureSession, type MovedSession } from '../moving/session-state.ts';
 import { SessionTracker } from '../moving/session-tracker.ts';
 import { DRAIN_MS } from '../settings/limits.ts';
-import { inTime } from '../waiting/changes.ts';
 import { ANSWER, fatal, report, SQL_STATE, SqlFailure, type StartupRequest } from '../wire/messages.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
 import { type LoginPace, roleOf } from './login-pace.ts';
@@ -170,7 +170,7 @@ export class ProxiedSession {
     try {
       moved = {
         ...this.tracker.belongings(),
-        state: await inTime(captureSession(old, this.tracker.trail), DRAIN_MS, 'reading its state'),
+        state: await withTimeout(captureSession(old, this.tracker.trail), DRAIN_MS, 'reading its state'),
       };
     } catch (error) {
       throw cannotMove((error as Error).message);

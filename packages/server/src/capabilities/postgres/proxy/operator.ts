@@ -1,10 +1,11 @@
 /** Answers `synod postgres`. The member's own PostgreSQL checks the password, so the status needs no quorum. */
 
 import type { Socket } from 'node:net';
-import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type MemberId, memberId } from '@synod/consensus';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { type Audit, namesIn, SIGN_IN } from '../../../base/log/audit-entry.ts';
 import { continuedImage, resumeLsn, wholeImage } from '../log/archive-image.ts';
 import { foundedDatabase, lastTimeline } from '../log/log-state.ts';
@@ -13,7 +14,6 @@ import { catchUp } from '../replication/reign.ts';
 import type { PostgresReport } from '../roles/peers.ts';
 import { QUESTION_MS, STALL_MS, STARTUP_BYTES_MAX, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
-import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import {
   ANSWER,
@@ -159,7 +159,11 @@ export class OperatorService {
     });
     try {
       if (
-        !(await inTime(relayLogin(client, new MessageStream(socket), pace), STARTUP_TIMEOUT_MS, 'the login'))
+        !(await withTimeout(
+          relayLogin(client, new MessageStream(socket), pace),
+          STARTUP_TIMEOUT_MS,
+          'the login',
+        ))
       )
         throw NEEDS_SUPERUSER;
     } catch (error) {
@@ -184,6 +188,7 @@ export class OperatorService {
       );
     const isDone = (): boolean => archive.state.reign > reign && archive.state.phase === 'serving';
     for (let busyAtMs = performance.now(); !(await changes.until(isDone, QUESTION_MS)); ) {
+      // There is no primary for a part of the hand-over.
       const report = (await this.router.askPrimary({ kind: 'report' }).catch(() => {})) as
         | PostgresReport
         | undefined;
@@ -249,7 +254,7 @@ async function relayLogin(client: MessageStream, server: MessageStream, pace: Lo
   let isSuperuser = false;
   for (let step: number | undefined; ; ) {
     const { type, body } = await server.nextOfAnyType();
-    if (step === AUTHENTICATION.saslContinue) await delay(pace(type !== ANSWER.error));
+    if (step === AUTHENTICATION.saslContinue) await sleep(pace(type !== ANSWER.error));
     if (type === ANSWER.error) throw readFailure(body);
     if (type === ANSWER.ready) return isSuperuser;
     if (type === ANSWER.parameter && body.toString() === 'is_superuser\0on\0') isSuperuser = true;
@@ -265,7 +270,7 @@ async function relayLogin(client: MessageStream, server: MessageStream, pace: Lo
 /** A client that stops reading must not keep the archive from removing files. */
 async function sendRecords(client: MessageStream, records: Iterable<Buffer>): Promise<void> {
   for (const record of records) {
-    await inTime(client.send(message(COPY.data, record)), STALL_MS, 'sending a piece of the backup');
+    await withTimeout(client.send(message(COPY.data, record)), STALL_MS, 'sending a piece of the backup');
     await nextTurn();
   }
   client.stream.write(message(COPY.done));

@@ -5,10 +5,11 @@
  */
 import { createHmac } from 'node:crypto';
 import type { Duplex } from 'node:stream';
-import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import { isInGrace, type SetupState, setupModule } from '@synod/coordination/setup/setup-module.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import type { OldSecret, Revocation } from '../../../host/old-secrets.ts';
 import { lastingPassphrase, lastingSecret } from '../../../services/access-keys/lasting-secret.ts';
@@ -16,7 +17,6 @@ import { currentPassphrases, isSameSecret } from '../../../services/access-keys/
 import { SessionTracker } from '../moving/session-tracker.ts';
 import type { Supervisor } from '../roles/supervisor.ts';
 import { STARTUP_BYTES_MAX, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
-import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import {
   ANSWER,
@@ -119,7 +119,7 @@ export class PasswordRotation {
   ): Promise<SessionTracker> {
     const server = new MessageStream(upstream);
     try {
-      return await inTime(
+      return await withTimeout(
         this.relay({ client, server }, roleOf(startup), pace),
         STARTUP_TIMEOUT_MS,
         'the login',
@@ -141,7 +141,7 @@ export class PasswordRotation {
     let translated: ReturnType<typeof finalMessages> | undefined;
     for (;;) {
       const { type, body } = await server.nextOfAnyType();
-      if (tracker.awaitsVerdict) await delay(pace(type !== ANSWER.error));
+      if (tracker.awaitsVerdict) await sleep(pace(type !== ANSWER.error));
       if (type === ANSWER.error) throw readFailure(body);
       const step = type === ANSWER.authentication ? body.readInt32BE() : undefined;
       tracker.answers.scan(message(type, body));

@@ -1,13 +1,13 @@
 /** Leads sessions and requests to the primary, in this member or over a stream, and answers those of other members. */
 import type { Duplex } from 'node:stream';
 import { type MemberId, unreachable } from '@synod/consensus';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { MovedSession } from '../moving/session-state.ts';
 import { sendRound } from '../roles/archive-source.ts';
 import type { PostgresPeerRequest, SqlSessionRequest } from '../roles/peers.ts';
 import type { Supervisor } from '../roles/supervisor.ts';
 import { sendBaseCopy } from '../roles/witness.ts';
 import { PRIMARY_WAIT_MS, QUESTION_MS, RETRY_FIRST_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
-import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import { fatal, SQL_STATE, SqlFailure, type StartupRequest } from '../wire/messages.ts';
 
@@ -74,7 +74,11 @@ export class PrimaryRouter {
   async accept(stream: Duplex): Promise<void> {
     const peer = new MessageStream(stream);
     try {
-      const request = await inTime(peer.nextJson<PostgresPeerRequest>(), STARTUP_TIMEOUT_MS, 'the request');
+      const request = await withTimeout(
+        peer.nextJson<PostgresPeerRequest>(),
+        STARTUP_TIMEOUT_MS,
+        'the request',
+      );
       if (request.kind !== 'session' && request.kind !== 'rewind') {
         if (request.kind === 'base') await sendBaseCopy(this.supervisor.parts, peer);
         else if (request.kind === 'archive') await sendRound(this.supervisor.parts, request, peer);

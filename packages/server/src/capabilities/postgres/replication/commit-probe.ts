@@ -60,6 +60,7 @@ export class CommitProbe {
   /** After a failure the next call connects again. */
   measure(): Promise<Sighting> {
     const sighting = this.last.then(() => this.ask());
+    // The caller gets the error.
     this.last = sighting.catch(() => {});
     return sighting;
   }

@@ -7,8 +7,8 @@
  * The rule does not look at SQL. So it holds for cancelled commits, for any `synchronous_commit`, for notifications and
  * for errors that betray a row. Answers pass in order, so each also waits for what the answers before it wait for.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import { atTurnEnd } from '@synod/network/timers/turn-end.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { GATHER_MS, OWN_FLUSH_MS, QUORUM_WAIT_MS, RETRY_FIRST_MS } from '../settings/limits.ts';
 import type { Reign } from './reign.ts';
 import type { WalLookout } from './wal-lookout.ts';
@@ -192,7 +192,7 @@ export class AnswerGate {
         return probed;
       } catch {
         // The primary gives up if `lastProbe` gets too old.
-        await delay(RETRY_FIRST_MS);
+        await sleep(RETRY_FIRST_MS);
       }
     }
     return { lsn: UNKNOWN };

@@ -1,5 +1,6 @@
 /** Reads the primary's WAL as its synchronous standby and proposes it. Reports as flushed only what the log has accepted. */
-import { setTimeout as delay } from 'node:timers/promises';
+
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { lsnText, type WalTimeline } from '../log/positions.ts';
 import { REPLICATION } from '../server/base-copy.ts';
 import type { ServerProcess } from '../server/server-process.ts';
@@ -43,7 +44,7 @@ export async function runTap(options: TapOptions): Promise<boolean> {
       await server.withConnection((connection) => stream(connection, options), REPLICATION);
       return reign.acceptedLsn === reign.proposedLsn;
     } catch (error) {
-      await delay(RETRY_FIRST_MS);
+      await sleep(RETRY_FIRST_MS);
       const reason = (error as Error).message;
       if (server.isRunning && reign.isCurrent && reason !== lastReason) broke(error as Error);
       lastReason = reason;

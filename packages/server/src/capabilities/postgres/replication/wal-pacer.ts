@@ -3,7 +3,7 @@
  * The gate paces short statements by holding their answers. PostgreSQL cannot slow a running one, so its process is paused.
  */
 import type { Writable } from 'node:stream';
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
 import type { SystemAccount } from '../server/programs.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
@@ -51,7 +51,7 @@ export class WalPacer {
       .withConnection((connection) => this.pace(connection), BEYOND_MAX_CONNECTIONS)
       .catch(({ message }: Error) => {
         this.failure = `a bulk load delays all answers, and cannot be slowed: ${message}`;
-        return delay(WATCH_MS);
+        return sleep(WATCH_MS);
       })
       .then(() => {
         this.isPacing = false;
@@ -81,7 +81,7 @@ export class WalPacer {
       } else paused.giveSlice(performance.now() - behindAtMs < PACING.slicingMs ? culprits : []);
     }, 2 * PACING.sliceMs);
     try {
-      for (; !this.isClosed && performance.now() - behindAtMs < PACING.calmMs; await delay(POLL_MS)) {
+      for (; !this.isClosed && performance.now() - behindAtMs < PACING.calmMs; await sleep(POLL_MS)) {
         if (!this.isBehind(PACING.writersBytes)) continue;
         culprits = (await connection.query(LONG_STATEMENTS)).flatMap(([id = '', isWriter]) =>
           isWriter === 't' || paused.ids.includes(id) || this.isBehind(PACING.allBytes) ? id : [],

@@ -2,8 +2,8 @@
  * Fetches another member's archive in rounds, until only a small snapshot is missing (PG12). Each round ends durably, so
  * the next may go to another member, or follow a restart.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import { MalformedBytes, type MemberId } from '@synod/consensus';
+import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { decodeRecord, positionOf } from '../log/archive-image.ts';
 import { type IncomingArchive, unfinishedCopy } from '../log/archive-incoming.ts';
 import { verifyBaseCopy } from '../server/base-copy.ts';
@@ -17,7 +17,6 @@ import {
   WATCH_MS,
 } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
-import { inTime } from '../waiting/changes.ts';
 import type { MessageStream } from '../wire/message-stream.ts';
 import { COPY } from '../wire/messages.ts';
 import type { ArchiveRound, PositionAnswer } from './archive-source.ts';
@@ -60,7 +59,9 @@ export class ArchiveFetcher {
     this.parts.stopped.throwIfAborted();
     this.attempt ??= { sender, answer: this.run(sender) };
     const { attempt } = this;
-    const answer = await inTime(attempt.answer, QUESTION_MS, 'fetching').catch(() => 'fetching' as const);
+    const answer = await withTimeout(attempt.answer, QUESTION_MS, 'fetching').catch(
+      () => 'fetching' as const,
+    );
     return attempt.sender === sender ? answer : 'fetching';
   }
 
@@ -81,7 +82,7 @@ export class ArchiveFetcher {
       if (message !== this.failure && !stopped.aborted)
         log.warn(`could not fetch PostgreSQL's archive, and tries again: ${message}`);
       this.failure = message;
-      await delay(WATCH_MS);
+      await sleep(WATCH_MS);
       return 'fetching';
     } finally {
       this.attempt = undefined;
@@ -122,7 +123,8 @@ export class ArchiveFetcher {
       // This round has saved the mark of an earlier check.
       if (isClose && (incoming ?? archive.incoming)?.copy?.isVerified !== false) return true;
       this.verifyIfComplete();
-      if (isClose && this.verifying) await inTime(this.verifying, WATCH_MS, 'the check').catch(() => {});
+      // Only a pause: the next round sees how the check has ended.
+      if (isClose && this.verifying) await withTimeout(this.verifying, WATCH_MS, 'the check').catch(() => {});
     }
   }
 
@@ -172,7 +174,7 @@ export class ArchiveFetcher {
   private async receive(peer: MessageStream): Promise<void> {
     const { archive } = this.parts;
     for (let pieces = 1; ; pieces++) {
-      const { type, body } = await inTime(peer.next(), STALL_MS, 'a piece of the archive');
+      const { type, body } = await withTimeout(peer.next(), STALL_MS, 'a piece of the archive');
       const { incoming, files } = archive;
       if (type === COPY.done || incoming === undefined) return;
       const [record, bytes] = decodeRecord(body);

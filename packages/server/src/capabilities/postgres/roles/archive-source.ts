@@ -1,7 +1,7 @@
 /** The side of a transfer that has the archive. It tells a member to fetch, and answers its requests (PG12). */
 import { createReadStream } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
 import { type MemberId, memberId } from '@synod/consensus';
+import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import type { SnapshotReceivers, WalArchive } from '../log/archive.ts';
 import { timelineAt } from '../log/archive-files.ts';
@@ -21,7 +21,6 @@ import {
 } from '../log/archive-incoming.ts';
 import { databaseOf } from '../log/log-state.ts';
 import { RETRY_FIRST_MS, SLOW_DISK_MS, STALL_MS, TRANSFER } from '../settings/limits.ts';
-import { inTime } from '../waiting/changes.ts';
 import type { MessageStream } from '../wire/message-stream.ts';
 import { COPY, message, SqlFailure } from '../wire/messages.ts';
 import type { PostgresPeers } from './peers.ts';
@@ -66,7 +65,7 @@ export function snapshotReceivers(
           heardMs = performance.now();
         } catch (error) {
           if (error instanceof SqlFailure) break;
-          await delay(RETRY_FIRST_MS);
+          await sleep(RETRY_FIRST_MS);
         }
       return undefined;
     },
@@ -96,10 +95,10 @@ export async function sendRound(
 
   peer.sendJson({ incoming: { ...incoming, source: self }, leftBytes } satisfies ArchiveRound);
   for await (const record of copy === undefined ? walRound(archive, lsn) : baseRound(archive, copy)) {
-    await inTime(peer.send(message(COPY.data, record)), STALL_MS, 'sending a piece of the archive');
+    await withTimeout(peer.send(message(COPY.data, record)), STALL_MS, 'sending a piece of the archive');
     if (archive.holds.has(request.member)) hold();
   }
-  await inTime(peer.send(message(COPY.done)), STALL_MS, 'sending the end of a round');
+  await withTimeout(peer.send(message(COPY.done)), STALL_MS, 'sending the end of a round');
 }
 
 async function* baseRound(

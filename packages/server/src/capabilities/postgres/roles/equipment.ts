@@ -1,12 +1,11 @@
 /** Finds out whether this machine can run PostgreSQL: its programs, its directory and its settings (PG16). */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { foundedDatabase } from '../log/log-state.ts';
 import { type DatabaseNeeds, misfitOf } from '../server/builds.ts';
 import { findPrograms } from '../server/programs.ts';
 import { STALL_MS, WATCH_MS } from '../settings/limits.ts';
-import { inTime } from '../waiting/changes.ts';
 import type { RoleParts } from './role-parts.ts';
 
 /** How often a member that cannot run PostgreSQL tries again. */
@@ -34,7 +33,7 @@ export async function waitForPrograms(
       log.error(`runs no PostgreSQL, and keeps trying: ${outcome.message}`);
     problem = outcome.message;
     tell(problem);
-    await delay(EQUIP_AGAIN_MS, undefined, { signal: stopped }).catch(() => {});
+    await sleep(EQUIP_AGAIN_MS, stopped);
   }
   if (problem !== undefined) tell(undefined);
   const { version, account, directory: place } = directory.programs;
@@ -56,7 +55,11 @@ export async function equip(
     known.major > 0 && !misfitOf(database, known) && existsSync(join(known.directory, 'postgres'));
   const programs = isKept
     ? known
-    : await inTime(findPrograms(settings, database), 2 * STALL_MS, 'reading the programs of --postgres-bin');
+    : await withTimeout(
+        findPrograms(settings, database),
+        2 * STALL_MS,
+        'reading the programs of --postgres-bin',
+      );
   try {
     directory.open(programs);
     await directory.endOrphans();

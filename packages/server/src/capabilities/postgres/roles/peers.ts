@@ -1,12 +1,12 @@
 /** What members ask each other about PostgreSQL. Each request has a stream of its own, and gets JSON or an error. */
 import type { Duplex } from 'node:stream';
 import type { MemberId } from '@synod/consensus';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
 import type { BaseCopy } from '../log/log-state.ts';
 import type { MovedSession } from '../moving/session-state.ts';
 import type { BuildFacts } from '../server/builds.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
-import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import type { StartupRequest } from '../wire/messages.ts';
 import type { ArchiveRequest } from './archive-source.ts';
@@ -103,8 +103,13 @@ export class PostgresPeers {
       return [await peer.nextJson(), peer];
     });
     try {
-      return await inTime(answering, timeoutMs + this.streams.travelMs(member), `asking member ${member}`);
+      return await withTimeout(
+        answering,
+        timeoutMs + this.streams.travelMs(member),
+        `asking member ${member}`,
+      );
     } catch (error) {
+      // A stream that did not open needs no closing.
       opening.then(
         (socket) => socket.destroy(),
         () => {},

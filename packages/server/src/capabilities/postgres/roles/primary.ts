@@ -2,6 +2,8 @@
 
 import type { Duplex } from 'node:stream';
 import type { MemberId } from '@synod/consensus';
+import { bestEffort } from '@synod/coordination/waiting/tasks.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { WalTimeline } from '../log/positions.ts';
 import { cannotMove, type MovedSession, restoreSession } from '../moving/session-state.ts';
 import { CommitProbe } from '../replication/commit-probe.ts';
@@ -23,7 +25,6 @@ import {
   STALL_MS,
 } from '../settings/limits.ts';
 import { applySlotLimit } from '../slots/slot-limit.ts';
-import { inTime } from '../waiting/changes.ts';
 import { SqlFailure, type StartupRequest, startupMessage } from '../wire/messages.ts';
 import { provenSecret } from '../wire/scram.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
@@ -233,13 +234,12 @@ export class Primary {
     if (!(await changes.until(() => archive.state.phase === 'draining', stretched(this.parts, QUESTION_MS))))
       return false;
     await changes.until(() => this.sessions.size === 0, DRAIN_MS);
-    await inTime(this.slots.record(), stretched(this.parts, QUESTION_MS), 'recording the slots').catch(
-      () => {},
-    );
+    const recorded = withTimeout(this.slots.record(), stretched(this.parts, QUESTION_MS), 'it');
+    await bestEffort(this.parts.log, 'record the replication slots before the hand-over', recorded);
     this.close();
     return (
       (await server.stop()) &&
-      inTime(this.tap, stretched(this.parts, QUESTION_MS), 'the last WAL').catch(() => false)
+      withTimeout(this.tap, stretched(this.parts, QUESTION_MS), 'the last WAL').catch(() => false)
     );
   }
 

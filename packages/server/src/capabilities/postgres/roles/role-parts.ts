@@ -1,6 +1,7 @@
 /** What all roles of a member's PostgreSQL work with. */
 
 import type { MemberId } from '@synod/consensus';
+import type { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
 import type { HostDisk } from '../../../base/disk/disk-api.ts';
 import { WRITTEN_BY } from '../../../base/log/recent-log.ts';
@@ -36,6 +37,7 @@ export interface RoleParts extends ReignPorts {
   /** Notified when a role, the leader or the log's state changes, except by more WAL. */
   readonly changes: Changes;
   readonly log: Log;
+  readonly tasks: Tasks;
   readonly stopped: AbortSignal;
 }
 

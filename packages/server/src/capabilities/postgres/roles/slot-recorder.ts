@@ -3,7 +3,8 @@
  * while nobody streams from it. The position of a streaming reader is recorded in steps, so after a fail-over it may get
  * some changes again, as it may from PostgreSQL after a crash.
  */
-import { setTimeout as delay } from 'node:timers/promises';
+
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { type LogicalSlot, neededBySlots } from '../log/log-state.ts';
 import type { CommitProbe, Sighting } from '../replication/commit-probe.ts';
 import type { Reign } from '../replication/reign.ts';
@@ -59,7 +60,7 @@ export class SlotRecorder {
   record(): Promise<void> {
     const recording: Promise<void> = Promise.resolve(this.recording).then(async () => {
       while (!this.isClosed && this.parts.clusterVersion() >= SLOTS_VERSION && !(await this.attempt()))
-        await delay(RETRY_FIRST_MS);
+        await sleep(RETRY_FIRST_MS);
       this.dueAtMs = performance.now() + SLOT_RECORD_MS;
       if (this.recording === recording) this.recording = undefined;
       if (this.awaited === recording) this.awaited = undefined;
@@ -114,12 +115,12 @@ export class SlotRecorder {
       this.check();
       holds.holdForSlots(Math.min(needed, neededBySlots(archive.state, 'transactionId')));
       if (held <= needed) return list;
-      await delay(POLL_MS);
+      await sleep(POLL_MS);
     }
   }
 
   private async until(holds: () => boolean): Promise<void> {
-    for (this.check(); !holds(); this.check()) await delay(POLL_MS);
+    for (this.check(); !holds(); this.check()) await sleep(POLL_MS);
   }
 
   private check(): void {

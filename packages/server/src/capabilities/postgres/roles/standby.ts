@@ -3,6 +3,7 @@
 import { rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { databaseOf, lastTimeline } from '../log/log-state.ts';
 import { lsnText, type WalTimeline } from '../log/positions.ts';
 import { isUnfinishedRecord } from '../log/wal-tail.ts';
@@ -15,7 +16,6 @@ import { BEYOND_MAX_CONNECTIONS, ServerProcess } from '../server/server-process.
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
 import { installSlots } from '../slots/slot-files.ts';
-import { inTime } from '../waiting/changes.ts';
 import type { StartupRequest } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 import { printTo, type RoleParts } from './role-parts.ts';
@@ -129,7 +129,8 @@ export class Standby {
     for (const reader of this.readers) reader.destroy();
     await this.takeSlots();
     await this.server.withConnection(async (connection) => {
-      const ask = (sql: string): Promise<string> => inTime(connection.value(sql), STALL_MS, 'the promotion');
+      const ask = (sql: string): Promise<string> =>
+        withTimeout(connection.value(sql), STALL_MS, 'the promotion');
       await ask(`${END_READERS}; select pg_wal_replay_resume(); ${CREATE_SLOT}`);
       await this.whileReplaying(connection, async () => !reign.isCurrent || this.feed.hasDelivered(endLsn));
       reign.check();
@@ -181,9 +182,9 @@ export class Standby {
   /** Waits for a condition as long as the replay makes progress. */
   private async whileReplaying(connection: SqlConnection, isDone: () => Promise<boolean>): Promise<void> {
     let last = { position: '', atMs: 0 };
-    while (!(await inTime(isDone(), STALL_MS, 'a question to the standby'))) {
+    while (!(await withTimeout(isDone(), STALL_MS, 'a question to the standby'))) {
       this.check();
-      const position = await inTime(
+      const position = await withTimeout(
         connection.value('select pg_last_wal_replay_lsn()'),
         STALL_MS,
         'a question to the standby',

@@ -6,8 +6,8 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
+import { backoff, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { StacklessError } from '../../../base/runtime/stackless-error.ts';
 import type { CopyPurpose } from '../log/archive-trimming.ts';
 import { type DatabaseFacts, databaseOf, foundedDatabase, lastTimeline } from '../log/log-state.ts';
@@ -33,7 +33,6 @@ import {
   WATCH_MS,
 } from '../settings/limits.ts';
 import { UPGRADE_DIRECTORY } from '../settings/settings.ts';
-import { inTime } from '../waiting/changes.ts';
 import { ArchiveFetcher } from './archive-fetcher.ts';
 import { DiskKeeper } from './disk-keeper.ts';
 import { waitForPrograms } from './equipment.ts';
@@ -77,7 +76,7 @@ export class Supervisor {
   /** Since the member started. */
   rebuilds = 0;
   /** Since the server last caught up. */
-  private failures = 0;
+  private readonly backoff = backoff(RETRY_FIRST_MS, RETRY_LAST_MS);
   private problem: string | undefined;
   /** The reign that this member should end, as steering last decided. */
   private takeoverAfter: number | undefined;
@@ -239,17 +238,15 @@ export class Supervisor {
     await equip();
     while (!stopped.aborted && !this.isStopping) {
       try {
-        if (this.failures >= FAILURES_BEFORE_REBUILD) await directory.distrust();
-        await this.runOnce();
+        if (this.backoff.failures >= FAILURES_BEFORE_REBUILD) await directory.distrust();
+        await this.parts.tasks.track('run PostgreSQL', () => this.runOnce());
       } catch (error) {
         if (stopped.aborted) break;
         if (error === UPGRADED) continue;
         this.problem = (error as Error).message;
         this.become('waiting');
         log.warn(`starts PostgreSQL again: ${this.problem}`);
-        await delay(Math.min(RETRY_FIRST_MS * 2 ** this.failures++, RETRY_LAST_MS), undefined, {
-          signal: stopped,
-        }).catch(() => {});
+        await this.backoff.wait(stopped);
         await equip();
       }
     }
@@ -362,7 +359,7 @@ export class Supervisor {
   private async follow(standby: Standby): Promise<Reign | undefined> {
     const { stopped, changes, log } = this.parts;
     this.standby = standby;
-    this.failures = 0;
+    this.backoff.reset();
     this.problem = undefined;
     this.become('standby');
     log.info('PostgreSQL is a standby');
@@ -441,7 +438,7 @@ export class Supervisor {
         if ((disk.isBetterElsewhere || parts.isDrained()) && (await this.handOver())) break;
         if (await this.givesWayToBetterLinks()) break;
         await Promise.all([
-          inTime(disk.measure(), STALL_MS, 'a question to the disk'),
+          withTimeout(disk.measure(), STALL_MS, 'a question to the disk'),
           parts.changes.next(WATCH_MS),
         ]);
       }

@@ -6,6 +6,7 @@ import { createReadStream } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import type { MemberId } from '@synod/consensus';
 import { syncPath } from '@synod/network/files/durable-files.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
 import { newBaseName } from '../log/archive-image.ts';
 import { isRebaseDue } from '../log/archive-trimming.ts';
@@ -22,7 +23,6 @@ import {
   WATCH_MS,
 } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
-import { inTime } from '../waiting/changes.ts';
 import type { MessageStream } from '../wire/message-stream.ts';
 import { ArchiveFetcher } from './archive-fetcher.ts';
 import { tidyArchive } from './disk-keeper.ts';
@@ -147,7 +147,7 @@ export async function sendBaseCopy(
     await files.written();
     peer.sendJson(base);
     for await (const piece of createReadStream(files.pathOf(baseName), { highWaterMark: PIECE_BYTES }))
-      await inTime(peer.send(piece), STALL_MS, 'sending a piece of the base copy');
+      await withTimeout(peer.send(piece), STALL_MS, 'sending a piece of the base copy');
   } finally {
     unpin();
   }
@@ -156,6 +156,6 @@ export async function sendBaseCopy(
 async function* piecesFrom(peer: MessageStream, bytes: number, stopped: AbortSignal): AsyncGenerator<Buffer> {
   for (let left = bytes; left > 0; left -= PIECE_BYTES) {
     stopped.throwIfAborted();
-    yield await inTime(peer.take(Math.min(PIECE_BYTES, left)), STALL_MS, 'a piece of the copy');
+    yield await withTimeout(peer.take(Math.min(PIECE_BYTES, left)), STALL_MS, 'a piece of the copy');
   }
 }

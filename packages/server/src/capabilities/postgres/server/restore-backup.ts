@@ -3,9 +3,10 @@ import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MalformedBytes } from '@synod/consensus';
 import { syncPath } from '@synod/network/files/durable-files.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { ArchiveFiles } from '../log/archive-files.ts';
 import { type ArchiveContent, ArchiveImageReader, BACKUP_MAGIC } from '../log/archive-image.ts';
 import { type BaseCopy, databaseOf, lastTimeline } from '../log/log-state.ts';
@@ -60,6 +61,7 @@ export async function restoreDatabase({
     await syncPath(home);
     return lsn;
   } finally {
+    // The files are removed next, so their writes need only end.
     await files.written().catch(() => {});
     directory.close();
     await rm(aside, { recursive: true, force: true });
@@ -209,7 +211,7 @@ async function promotedAt(
     server.withConnection((connection) => connection.value('select pg_is_in_recovery()')).catch(() => 't');
   try {
     while ((await isRecovering()) === 't') {
-      await delay(RETRY_FIRST_MS);
+      await sleep(RETRY_FIRST_MS);
       check();
       server.checkRunning();
     }

@@ -23,13 +23,12 @@ import {
 import { readdir, readFile, realpath, rm, stat } from 'node:fs/promises';
 import { connect, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { replaceFile, syncPath } from '@synod/network/files/durable-files.ts';
 import { SOCKET_PATH_BYTES_MAX } from '@synod/network/sockets/socket-address.ts';
+import { pollUntil, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { DEFAULT_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
-import { inTime } from '../waiting/changes.ts';
 import { type DatabaseNeeds, misfitOf } from './builds.ts';
 import { pageCacheOf, serverProcessesIn } from './linux-facts.ts';
 import { findPrograms, type PostgresPrograms, type ProgramChoice } from './programs.ts';
@@ -227,7 +226,8 @@ export class ServerDirectory {
   ): Promise<void> {
     const child = this.spawn(program, args, variables);
     const ended = Promise.all([child.stderr?.toArray() ?? [], once(child, 'close')]);
-    if (timeoutMs !== undefined) await inTime(ended, timeoutMs, program).finally(() => child.kill('SIGKILL'));
+    if (timeoutMs !== undefined)
+      await withTimeout(ended, timeoutMs, program).finally(() => child.kill('SIGKILL'));
     const [printed, [code]] = await ended;
     if (code !== 0) throw new Error(`${program} failed: ${printed.join('').trim().replace(/\s+/g, ' ')}`);
   }
@@ -242,10 +242,10 @@ export class ServerDirectory {
     // A postmaster removes the lock only when its other processes have ended.
     if (!HAS_DESCRIPTOR_PATHS || !existsSync(lock)) return;
     const data = join(await realpath(this.path), 'data');
-    for (const deadline = performance.now() + STALL_MS; ; await delay(POLL_MS)) {
+    const signalAll = async (waitedMs: () => number) => {
       const ids = await serverProcessesIn(data);
-      if (ids.length === 0) break;
-      if (performance.now() > deadline) throw new Error(`process ${ids[0]} still uses ${data}. End it`);
+      if (ids.length === 0) return true;
+      if (waitedMs() > STALL_MS) throw new Error(`process ${ids[0]} still uses ${data}. End it`);
       for (const id of ids) {
         try {
           process.kill(id, 'SIGQUIT');
@@ -254,7 +254,9 @@ export class ServerDirectory {
           // It has just ended.
         }
       }
-    }
+      return false;
+    };
+    await pollUntil(signalAll, { everyMs: POLL_MS });
     await rm(lock, { force: true });
     await rm(join(this.path, 'run', `${SOCKET}.lock`), { force: true });
   }

@@ -4,7 +4,8 @@ import type { ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
-import { setTimeout as delay } from 'node:timers/promises';
+import { ignoreTimeout } from '@synod/coordination/waiting/waits.ts';
+import { sleep, UNREF, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { CLEAN_STOP_MS, POLL_MS, PROGRESS_CHECK_MS, QUESTION_MS, STALL_MS } from '../settings/limits.ts';
 import {
   CAPACITIES,
@@ -13,7 +14,6 @@ import {
   type ServerParameters,
   SLOT_LIMIT,
 } from '../settings/settings.ts';
-import { inTime } from '../waiting/changes.ts';
 import {
   int32,
   message,
@@ -141,7 +141,7 @@ export class ServerProcess {
     while (!this.takesConnections) {
       check();
       this.checkRunning();
-      await delay(POLL_MS);
+      await sleep(POLL_MS);
     }
   }
 
@@ -151,7 +151,7 @@ export class ServerProcess {
     const socket = this.directory.connect();
     this.connections.add(socket);
     socket.once('close', () => this.connections.delete(socket));
-    return inTime(
+    return withTimeout(
       SqlConnection.open(socket, this.memberStartup(parameters)),
       STALL_MS,
       'connecting to PostgreSQL',
@@ -217,7 +217,7 @@ export class ServerProcess {
   async whileWorking(work: Promise<unknown>, title: RegExp, silenceMs: number): Promise<boolean> {
     const done = work.then(() => true);
     let last = { counters: '', atMs: performance.now() };
-    while (!(await Promise.race([done, delay(PROGRESS_CHECK_MS, false, { ref: false })]))) {
+    while (!(await UNREF.withTimeout(done, PROGRESS_CHECK_MS, 'the work').catch(ignoreTimeout))) {
       const counters = await workOfChildren(this.child.pid, title, this.directory.programs.account);
       if (counters !== last.counters) last = { counters, atMs: performance.now() };
       if (performance.now() - last.atMs > silenceMs) return false;
@@ -241,7 +241,7 @@ export class ServerProcess {
     for (const connection of this.connections) connection.destroy();
     await stopping;
     await this.directory.endOrphans();
-    await inTime(this.closed, QUESTION_MS, "the end of PostgreSQL's processes");
+    await withTimeout(this.closed, QUESTION_MS, "the end of PostgreSQL's processes");
     if (this.lastComplaint.startsWith(': PANIC')) this.checkRunning();
   }
 
@@ -250,7 +250,7 @@ export class ServerProcess {
     this.child.kill('SIGCONT');
     for (const connection of this.connections) connection.destroy();
     // After five seconds the server kills those of its processes that do not react.
-    await inTime(this.ended, 2 * CLEAN_STOP_MS, 'ending').catch(() => this.child.kill('SIGKILL'));
+    await withTimeout(this.ended, 2 * CLEAN_STOP_MS, 'ending').catch(() => this.child.kill('SIGKILL'));
     await this.ended;
   }
 }

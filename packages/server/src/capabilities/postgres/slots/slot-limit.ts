@@ -3,7 +3,7 @@
  * have yet. So every server starts without the limit, and a primary has it only while the tap is well within it.
  */
 
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { SEGMENT_BYTES } from '../log/positions.ts';
 import type { CommitProbe } from '../replication/commit-probe.ts';
 import type { Reign } from '../replication/reign.ts';
@@ -26,7 +26,7 @@ export async function applySlotLimit(
   const kept = Math.max(bytesOf(limit), bytesOf(wal_keep_size)) < KEPT_BYTES_MIN && {
     wal_keep_size: `${KEPT_BYTES_MIN}B`,
   };
-  for (let isApplied = false; server.isRunning; await delay(SLOT_LIMIT_CHECK_MS))
+  for (let isApplied = false; server.isRunning; await sleep(SLOT_LIMIT_CHECK_MS))
     try {
       const isClose: boolean = (await probe.measure()).lsn - reign.acceptedLsn < lagBytesMax;
       if (isClose !== isApplied && server.isRunning)

@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { listeningPort } from '@synod/network/sockets/open-port.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { floorOf, mebibytes, spaceNow } from '@synod/runtime/volume/volume-space.ts';
 import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
 import { ArchiveFiles } from '../log/archive-files.ts';
@@ -20,7 +21,6 @@ import { recoverArchive } from '../server/restore-backup.ts';
 import { ServerDirectory } from '../server/server-directory.ts';
 import { ServerProcess } from '../server/server-process.ts';
 import { STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
-import { inTime } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import { fatal, OPENING, readStartup } from '../wire/messages.ts';
 import { fetchWay, type PastSource } from './past-sources.ts';
@@ -139,7 +139,7 @@ export class PastDatabase {
 
 async function relay(socket: Socket, server: ServerProcess): Promise<void> {
   const client = new MessageStream(socket);
-  const opening = await inTime(
+  const opening = await withTimeout(
     negotiate(client, { tls: false, plain: true }),
     STARTUP_TIMEOUT_MS,
     'the startup message',

@@ -1,9 +1,9 @@
 /** `synod undo postgres`: opens the database as it was at an earlier moment, beside the running one. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { passphrasesIn } from '../../../base/flags/passphrase-file.ts';
 import { BackupRepository, EmptyTarget } from '../../../services/backup/repository/repository.ts';
 import { openTarget } from '../../../services/backup/targets/open-target.ts';
@@ -175,7 +175,7 @@ async function keepOpen(context: Context, order: PastOrder): Promise<void> {
         : []),
       'Ctrl-C closes the copy, and removes its files.',
     ]);
-    for (; !interrupted.aborted; await delay(WATCH_MS)) past.check();
+    await pollUntil(() => void past.check(), { everyMs: WATCH_MS, signal: interrupted });
   } finally {
     await past.close();
   }

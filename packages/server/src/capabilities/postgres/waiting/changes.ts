@@ -32,11 +32,3 @@ export class Changes {
     return true;
   }
 }
-
-/** Rejects if `work` takes longer. The work itself goes on. */
-export function inTime<Result>(work: Promise<Result>, timeoutMs: number, what: string): Promise<Result> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`${what} took more than ${timeoutMs} ms`)), timeoutMs);
-    work.then(resolve, reject).finally(() => clearTimeout(timer));
-  });
-}

@@ -1,5 +1,6 @@
 /** Brings a question to a copy of its group: to this member's own, or else to that of a host (docs/internals/spec/queues.md#routing). */
 import type { MemberId } from '@synod/consensus';
+import { Backoff } from '@synod/coordination/waiting/waits.ts';
 import { WaitingClient } from '../../../host/own-calls.ts';
 import { GROUP_ZERO_STREAM, QUESTION_STREAM, UNAVAILABLE_AFTER_MS } from '../model/limits.ts';
 import type { QueueVersion } from '../model/queue-definition.ts';
@@ -106,7 +107,7 @@ export class GroupRouter {
     const { clock, groups } = this.broker;
     const { client, patienceMs = UNAVAILABLE_AFTER_MS } = options;
     const endMs = clock.nowMs() + patienceMs;
-    for (let pauseMs: number = PAUSE_MS.first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.last)) {
+    for (let failures = 1; ; failures++) {
       const copy = groups.served.get(question.group);
       if (copy !== undefined) return await this.answer(copy, question, client ?? new WaitingClient());
       groups.keep(question.group);
@@ -116,7 +117,7 @@ export class GroupRouter {
       const isHopeless = fault !== undefined && !groups.hasPlacement(question.group);
       if (isHopeless || clock.nowMs() >= endMs) throw this.notServed(question.group, fault);
       if (this.isStopping) throw unavailable('stopped');
-      await clock.pause(pauseMs);
+      await clock.pause(Backoff.pauseMs(PAUSE_MS.first, PAUSE_MS.last, failures));
     }
   }
 

@@ -5,7 +5,6 @@ import type { CoordinationService, ServiceFailure } from '@synod/coordination/se
 import type { StateCommand, StateModule, StateResult } from '@synod/coordination/state/state-module.ts';
 import { FINISH_UPGRADE, versionsModule } from '@synod/coordination/versions/versions-module.ts';
 import * as host from '../../../host/service-calls.ts';
-import { UNAVAILABLE_AFTER_MS } from '../model/limits.ts';
 import { SqsError } from '../model/sqs-error.ts';
 
 /** Submits on behalf of the member, so check the caller's rights first. */
@@ -23,14 +22,6 @@ export async function submit<Command extends StateCommand, Result extends StateR
 export async function catchUp(service: CoordinationService): Promise<void> {
   const failure = await host.read(service, versionsModule, true, () => undefined);
   if (failure !== undefined) throw errorOf(failure);
-}
-
-/** Rejects if something that needs a leader takes too long. */
-export function inTime<Result>(work: Promise<Result>): Promise<Result> {
-  return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(unavailable('noLeader')), UNAVAILABLE_AFTER_MS).unref();
-    work.then(resolve, reject).finally(() => clearTimeout(timer));
-  });
 }
 
 export function leads(service: CoordinationService): boolean {

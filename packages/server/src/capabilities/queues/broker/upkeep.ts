@@ -8,6 +8,7 @@ import { present } from '@synod/coordination/state/present.ts';
 import type { Timer } from '@synod/network/timers/timer-clock.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
 import type { HealthFinding } from '../../../host/health.ts';
+import type { BasicHost } from '../../../host/host.ts';
 import type { HostHolds } from '../../../services/backup/taking/backup-holds.ts';
 import { QUEUES_A_STEP } from '../model/limits.ts';
 import { activeTask, type DefinedQueue, inletsOf } from '../model/queue-definition.ts';
@@ -39,11 +40,12 @@ export class QueueUpkeep {
   private readonly agreed = new WeakMap<PartSettings, DefinedQueue>();
   private isStopped = false;
 
-  constructor(broker: QueueBroker, log: Log, letters: LetterHolds) {
+  constructor(broker: QueueBroker, { log, tasks }: Pick<BasicHost, 'log' | 'tasks'>, letters: LetterHolds) {
     this.letters = letters;
     this.broker = broker;
     this.log = log;
-    this.timer = broker.clock.setInterval(() => this.review(), REVIEW_INTERVAL_MS);
+    const review = () => tasks.track('review the queues', () => this.review());
+    this.timer = broker.clock.setInterval(review, REVIEW_INTERVAL_MS);
     this.timer.unref();
     broker.directory.listeners.add(() => queueMicrotask(() => this.followDirectory()));
     broker.groups.listeners.push((group, queues) => {

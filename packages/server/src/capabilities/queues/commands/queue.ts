@@ -1,7 +1,7 @@
 /** `synod queue create|list|get|set|redrive|purge|delete`. */
 
-import { setTimeout as delay } from 'node:timers/promises';
 import { type DescribedQueue, queueArn, redrivePolicy } from '@synod/client/queue-messages.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import {
   type ClientCommand,
   type CommandContext,
@@ -122,7 +122,7 @@ export const queueRedrive = clientCommand({
       DestinationArn: flags.to && queueArn(flags.to),
       MaxNumberOfMessagesPerSecond: flags.rate || undefined,
     });
-    for (;;) {
+    const look = async () => {
       const [task] = (
         await callQueues<{ Results: [ListedTask] }>(context, 'ListMessageMoveTasks', { SourceArn })
       ).Results;
@@ -134,8 +134,9 @@ export const queueRedrive = clientCommand({
           `the move ended early (${task.FailureReason ?? task.Status}); --to names a queue for the rest. ${moved}`,
         );
       terminal.progress(moved);
-      await delay(PROGRESS_INTERVAL_MS);
-    }
+      return undefined;
+    };
+    return await pollUntil(look, { everyMs: PROGRESS_INTERVAL_MS });
   },
 });
 

@@ -50,6 +50,7 @@ export class QuestionStreams {
       clearInterval(watch);
       if (this.byHost.get(host) === promise) this.byHost.delete(host);
       resolve(undefined);
+      // A stream that did not open needs no closing.
       opening.then(
         (stream) => stream.destroy(),
         () => {},

@@ -205,6 +205,7 @@ export class ZooKeeperClient {
   /** Ends the session, and with it its ephemeral znodes. */
   async close(): Promise<void> {
     if (this.failure === undefined)
+      // If this fails, the session expires.
       await this.exchange(++this.lastXid, OPCODE.closeSession, () => {}, NOTHING).catch(() => {});
     this.end(new Error('the client is closed'));
   }

@@ -91,6 +91,7 @@ async function bestMember(client: EtcdClient): Promise<EtcdClient> {
   if (clients.length > 1) {
     const answers = clients.map(async (one) => ({ one, ...(await one.call(RPC.status)) }));
     const led = answers.map(async (answer) => ((await answer).leader ? answer : Promise.reject()));
+    // If none answers, the backup fails at the first endpoint, and says why.
     const best = await Promise.any(led).catch(() => Promise.any(answers).catch(() => undefined));
     chosen = best?.one ?? chosen;
   }

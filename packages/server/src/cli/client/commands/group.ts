@@ -1,9 +1,9 @@
 /** `synod group list|set` and `synod member drain`. */
 
-import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { type GroupList, groupStateText, type ListedHost } from '@synod/dashboard/glance/group-list.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { GROUP_CALLS } from '../../../services/control/declared-calls.ts';
 import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
 import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
@@ -99,7 +99,8 @@ async function listWhen(
   isDone: (list: GroupList) => boolean,
 ): Promise<GroupList> {
   const { terminal } = context;
-  for (let told: string | undefined; !terminal.interrupted.aborted; await delay(POLL_MS)) {
+  let told: string | undefined;
+  const look = async () => {
     let reason: string;
     try {
       const list = await callService(context, GROUP_CALLS, 'list', {});
@@ -114,7 +115,10 @@ async function listWhen(
     }
     if (reason !== told) terminal.error(`Waiting: ${printable(reason)}\n`);
     told = reason;
-  }
+    return undefined;
+  };
+  const list = await pollUntil(look, { everyMs: POLL_MS, signal: terminal.interrupted });
+  if (list !== undefined) return list;
   throw new CommandFailure(EXIT_FAILED, 'interrupted. The moves go on: see `synod group list`');
 }
 

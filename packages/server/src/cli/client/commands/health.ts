@@ -1,13 +1,13 @@
 /** `synod health`. */
 
 import { addAbortListener } from 'node:events';
-import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { leaderReasons, networkFigures } from '@synod/dashboard/glance/network-figures.ts';
 import { releaseSentences, wayBackSentences } from '@synod/dashboard/glance/upgrade.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { counted, countText, durationText, listText, UNKNOWN } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
 import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
 import { booleanFlag, durationFlag, textFlag } from '../../../terminal/commands/flags.ts';
@@ -81,9 +81,9 @@ async function awaited(
   timeoutMs: number,
 ): Promise<HealthVerdict> {
   const { terminal } = context;
-  const endMs = performance.now() + timeoutMs;
-  const isOver = (): boolean => performance.now() >= endMs || terminal.interrupted.aborted;
-  for (let told = ''; ; await delay(PAUSE_MS)) {
+  let told = '';
+  const look = async (waitedMs: () => number) => {
+    const isOver = (): boolean => waitedMs() >= timeoutMs || terminal.interrupted.aborted;
     let reason: string;
     try {
       const verdict = await asked(context, without);
@@ -98,7 +98,9 @@ async function awaited(
     }
     if (reason !== told) terminal.error(`Waiting: ${printable(reason)}\n`);
     told = reason;
-  }
+    return undefined;
+  };
+  return await pollUntil(look, { everyMs: PAUSE_MS });
 }
 
 function linesOf(context: OwnContext, verdict: HealthVerdict): string[] {

@@ -1,9 +1,9 @@
 /** `synod namespace create|list|set|delete`. */
 
 import { readFileSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
 import { type ListedNamespace, NAMESPACE_FIGURES } from '@synod/dashboard/glance/namespace-list.ts';
 import { onlyLineOf } from '@synod/network/files/file-text.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { bytesOfSize } from '../../../base/flags/flag-values.ts';
 import { CAPABILITIES } from '../../../capabilities/list.ts';
 import { NAMESPACE_CALLS } from '../../../services/namespaces/declared-calls.ts';
@@ -204,7 +204,7 @@ export async function reportServing(
 }
 
 async function untilServing(context: Context, group: string): Promise<ListedNamespace> {
-  for (let endMs = performance.now() + OPENING_MS; ; await delay(POLL_MS)) {
+  for (let endMs = performance.now() + OPENING_MS; ; await sleep(POLL_MS)) {
     const namespace = (await listed(context)).find((one) => one.group === group);
     if (namespace === undefined) throw new Error('it was deleted meanwhile');
     if (namespace.state === 'serving') return namespace;

@@ -1,6 +1,5 @@
 /** `synod recover`: goes on without members that are lost for good (docs/operate/recovery.md). */
 
-import { setTimeout as delay } from 'node:timers/promises';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { callOwn } from '@synod/client/own-calls.ts';
@@ -16,6 +15,7 @@ import {
   summaryOf,
 } from '@synod/coordination/control/recovery/recovery-plan.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { RECOVER_CALLS } from '../../../services/control/declared-calls.ts';
 import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
 import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
@@ -191,6 +191,6 @@ async function untilServed(context: Context, survivors: readonly NamedMember[]):
         EXIT_FAILED,
         `still waiting for ${awaited}. See the survivors' logs, and run synod recover again`,
       );
-    await delay(POLL_MS);
+    await sleep(POLL_MS);
   }
 }

@@ -49,6 +49,7 @@ export const snapshotSave = clientCommand({
       await directory.sync();
       await directory.close();
     } catch (error) {
+      // It may be closed already.
       await file.close().catch(() => undefined);
       await rm(partial, { force: true });
       if (error instanceof CommandFailure) throw error;

@@ -1,6 +1,6 @@
 /** `synod top`. */
-import { setTimeout as delay } from 'node:timers/promises';
 import { diagnose } from '@synod/dashboard/glance/diagnosis.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { clientCommand } from '../../../terminal/commands/client-command.ts';
 import { badArguments } from '../../../terminal/commands/command-failure.ts';
 import { booleanFlag, durationFlag } from '../../../terminal/commands/flags.ts';
@@ -40,7 +40,7 @@ export const top = clientCommand({
         return EXIT_OK;
       }
       await reader.read();
-      await delay(Math.min(flags.interval, FIRST_INTERVAL_MS));
+      await sleep(Math.min(flags.interval, FIRST_INTERVAL_MS));
       const glance = await reader.read();
       const findings = diagnose(glance);
       const lines =
@@ -68,7 +68,7 @@ async function showUntilQuit(
       if (signal.aborted) return;
       const footer = `${new Date().toTimeString().slice(0, 8)}   q quits`;
       screen.show((columns) => [...glanceLines(glance, columns), '', footer]);
-      await delay(pauseMs, undefined, { signal }).catch(() => undefined);
+      await sleep(pauseMs, signal);
     }
   } finally {
     screen.close();

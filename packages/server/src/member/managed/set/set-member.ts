@@ -1,6 +1,5 @@
 /** Runs a managed member in a set. It follows the size and the command line, and stops only when the others can do without it. */
 import { readFileSync } from 'node:fs';
-import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { MEMBER_CALLER } from '@synod/coordination';
 import { trySettings } from '@synod/coordination/control/managed/rolling-settings.ts';
@@ -11,10 +10,12 @@ import {
   type StopWait,
 } from '@synod/coordination/control/managed/set-departure.ts';
 import { greetOthers } from '@synod/coordination/control/managed/set-entry.ts';
-import { Tasks } from '@synod/coordination/control/task.ts';
 import { setupModule } from '@synod/coordination/setup/setup-module.ts';
+import { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import type { HealthFinding } from '../../../host/health.ts';
+import type { Host } from '../../../host/host.ts';
 import { unreadiness } from '../../../host/readiness.ts';
 import { parseJoinToken, pinOf } from '../../../services/joining/join-token.ts';
 import { callWithToken } from '../../../services/joining/token-call.ts';
@@ -54,10 +55,11 @@ export class SetMember implements SetPortAnswers {
     const { home, log, tuning } = parts;
     this.parts = parts;
     this.tasks = new Tasks(NODE_RUNTIME, log);
-    this.member = new ManagedMember({
-      ...parts,
-      tuning: { ...tuning, onHost: ({ checks }) => void checks.ofMember.push(() => this.findings()) },
-    });
+    const onHost = ({ checks, tasks }: Host): void => {
+      checks.ofMember.push(() => this.findings());
+      tasks.others.push(() => this.tasks.list());
+    };
+    this.member = new ManagedMember({ ...parts, tuning: { ...tuning, onHost } });
     this.failed = this.member.failed;
     this.ready = this.member.ready.then(() => {
       this.isReady = true;
@@ -108,21 +110,22 @@ export class SetMember implements SetPortAnswers {
   async untilMayStop(): Promise<void> {
     const { member, parts } = this;
     const stop = new SetStop(member.settings);
-    for (
-      let told: StopWait | undefined;
-      member.control !== undefined;
-      await delay(UPKEEP_MS * (1 + Math.random()))
-    ) {
+    let told: StopWait | undefined;
+    const mayStop = async () => {
+      if (member.control === undefined) return true;
+      // The decision does without a size that the platform does not tell.
       const size = await parts.set.size().catch(() => undefined);
       const wait = await stop.look(member.control, { size, numberOf: parts.set.numberOf }, member.isServing);
-      if (wait === undefined) return;
+      if (wait === undefined) return true;
       if (wait !== told) parts.log.info(STOP_WAITS[wait]);
       told = wait;
-    }
+      return false;
+    };
+    await pollUntil(mayStop, { everyMs: () => UPKEEP_MS * (1 + Math.random()) });
   }
 
   async stop(): Promise<void> {
-    this.tasks.isStopped = true;
+    this.tasks.stop();
     await this.member.stop();
   }
 

@@ -82,6 +82,7 @@ export async function greet(
   const nonce = randomBytes(16).toString('hex');
   const url = `http://${hostAndPort(address, basePort + SET_OFFSET)}${GREETING_PATH}?${nonce}`;
   const request = get(url, { agent: false, signal: AbortSignal.timeout(GREETING_MS) });
+  // A machine that is not up yet counts as silent.
   const answer = await shortAnswerTo(request, GREETING_LENGTH_MAX).catch(() => undefined);
   if (answer?.status !== 200) return { state: 'silent' };
   const [signature = '', text = ''] = answer.text.split('\n');

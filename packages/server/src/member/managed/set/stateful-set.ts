@@ -78,6 +78,7 @@ export class StatefulSet {
     const mayBeStuck = status.readyReplicas !== size && status.updatedReplicas !== status.replicas;
     const pathOf = (number: number): string =>
       `/api/v1/namespaces/${this.namespace}/pods/${this.name}-${number}`;
+    // A pod may be missing while it is replaced.
     const found = await Promise.all(
       Array.from({ length: mayBeStuck ? size : 0 }, (_, number) =>
         this.call<Pod>(pathOf(number)).catch(() => undefined),

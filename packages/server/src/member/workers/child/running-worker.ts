@@ -4,11 +4,12 @@ import { flushCompileCache } from 'node:module';
 import { memberId } from '@synod/consensus';
 import { DEFAULT_LEADER_RANK } from '@synod/coordination';
 import { placementsModule } from '@synod/coordination/groups/placements-module.ts';
+import { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import type { Log, LogFacts } from '@synod/runtime/log/log.ts';
 import { cannotListen } from '@synod/runtime/start/cannot-listen.ts';
 import type { MemberIdentity } from '@synod/runtime/start/identity-file.ts';
 import { PeerBook } from '@synod/runtime/start/peer-book.ts';
-import { CLOCK } from '@synod/runtime/time/runtime.ts';
+import { CLOCK, NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
 import { Admission } from '../../../base/admission/admission.ts';
 import { DiskFloor } from '../../../base/disk/disk-floor.ts';
 import { SCRAPE } from '../../../base/metrics/metrics-page.ts';
@@ -178,6 +179,7 @@ export class RunningWorker {
       },
       metricFamily: (name) => host.metrics.collect(name),
       loads: () => host.loads.tables(),
+      tasks: () => host.tasks.list(),
       profile: (milliseconds) => cpuProfile(milliseconds, host.config.electionTimeoutMs),
       beforeBackup: (name) => capabilities.get(name)?.beforeBackup?.(),
       ...backupCalls((name) => capabilities.get(name)),
@@ -228,6 +230,7 @@ export class RunningWorker {
 
   private async stop(running: readonly Protocol[]): Promise<void> {
     this.stopped.abort();
+    this.host.tasks.stop();
     this.host.listeners.close();
     await Promise.all(running.map((one) => one.stop()));
     clearInterval(this.timer);
@@ -279,10 +282,11 @@ export class RunningWorker {
       passwords: passwordHasher(config, machine),
       metrics,
       checks: new HealthChecks(),
+      tasks: new Tasks(NODE_RUNTIME, log),
     };
     return {
       ...loaded,
-      loads: new Loads(loaded, this.stopped.signal),
+      loads: new Loads(loaded),
       config,
       process: 'worker',
       service,

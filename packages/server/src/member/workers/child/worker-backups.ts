@@ -1,6 +1,6 @@
 /** The other side of `RemoteShare`: runs the shares of a worker's capabilities step by step. */
 import { setMaxListeners } from 'node:events';
-import { setTimeout as delay } from 'node:timers/promises';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import type { LocalCalls } from '../../../engine/threads/call-channel.ts';
 import type { BackupShare, CapturedPart, PartRun } from '../../../host/contract/backup.ts';
 import type { RunningCapability } from '../../../host/contract/capability.ts';
@@ -55,6 +55,7 @@ export function backupCalls(
       const open = shares.get(id);
       shares.delete(id);
       open?.ending.abort(new BackupProblem('the member has ended the backup. Try again'));
+      // The backup has ended, so nobody wants these errors.
       for (const reading of [open?.pieces, ...(open?.runs ?? [])]) reading?.return(undefined).catch(() => {});
     },
   };
@@ -73,14 +74,16 @@ function openShare(capability: RunningCapability | undefined, takesStored: boole
 }
 
 async function capture(share: BackupShare, groups: readonly string[]): Promise<readonly CapturedPart[]> {
-  for (const endMs = performance.now() + MOMENT_WAIT_MS; ; await delay(CAPTURE_POLL_MS)) {
+  const attempt = (waitedMs: () => number) => {
     const missing = groups.find((name) => !share.groups().includes(name));
     if (missing !== undefined)
       throw new BackupProblem(`the group ${missing} has closed meanwhile. Try again`);
     const obstacle = share.obstacle();
-    if (obstacle === undefined) return await share.capture();
-    if (performance.now() > endMs) throw new BackupProblem(`${obstacle}. Try again later`);
-  }
+    if (obstacle === undefined) return share.capture();
+    if (waitedMs() > MOMENT_WAIT_MS) throw new BackupProblem(`${obstacle}. Try again later`);
+    return undefined;
+  };
+  return await pollUntil<readonly CapturedPart[]>(attempt, { everyMs: CAPTURE_POLL_MS });
 }
 
 async function* each<Item>(

@@ -1,5 +1,6 @@
 /** Takes one backup from a member into a repository. The command and the schedule both do it this way. */
-import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { awaitedLater } from '../../../base/runtime/awaited-later.ts';
 import { BackupProblem } from '../backup-problem.ts';
 import { type BackupActions, type BegunBackup, type FeedStep, SESSION_LEASE_MS } from './backup-feed.ts';
@@ -57,15 +58,18 @@ export async function createBackup(order: BackupOrder): Promise<BackupSummary> {
   try {
     while (await lock.meets('prune')) {
       order.progress({ doing: 'waiting for a pruning', share: 0, bytes: 0, writtenBytes: 0 });
-      await delay(LOCK_POLL_MS, undefined, { signal: interrupted });
+      await sleep(LOCK_POLL_MS, interrupted);
+      interrupted.throwIfAborted();
     }
     const begun = await member.begin({ allowsGaps });
     const { session } = begun;
+    // If the session expires, the next read of it fails, and says so.
     const renewals = setInterval(() => member.renew({ session }).catch(() => {}), SESSION_LEASE_MS / 6);
     try {
       return await write(order, begun, lock);
     } finally {
       clearInterval(renewals);
+      // A session that is not ended expires.
       await member.end({ session }).catch(() => {});
     }
   } finally {
@@ -99,6 +103,7 @@ async function write(order: BackupOrder, begun: BegunBackup, lock: RepositoryLoc
     if (broken !== undefined) throw new BackupProblem(`${broken.message}. Try again`);
     lock.check();
   } catch (error) {
+    // The next pruning removes what stays.
     await packs.discard().catch(() => {});
     throw error;
   } finally {

@@ -66,6 +66,7 @@ export class PackWriter {
 
   /** Removes the packs of a backup that has failed. What stays is removed by the next pruning. */
   async discard(): Promise<void> {
+    // The backup reports its first error.
     await this.writing.catch(() => {});
     for (const name of Object.keys(this.packs))
       if (!this.sizes.has(name)) await this.repository.target.remove(packPath(name));

@@ -34,6 +34,7 @@ export class RepositoryLock {
     const lock = new RepositoryLock(target, purpose);
     await lock.write(lock.file);
     lock.timer = setInterval(() => {
+      // `check` fails if renewals fail for too long.
       lock.renewing = lock.renewing.then(() => lock.renew()).catch(() => {});
     }, LOCK_RENEWAL_MS).unref();
     return lock;
@@ -63,10 +64,11 @@ export class RepositoryLock {
       throw new BackupProblem(`the lock in ${this.target.address} was not renewed in time. Try again`);
   }
 
-  /** Never rejects, because a lock that stays becomes stale. */
+  /** Never rejects. */
   async release(): Promise<void> {
     clearInterval(this.timer);
     await this.renewing;
+    // A lock that stays becomes stale.
     if (this.file !== this.name || !(await this.removes(this.file)))
       await this.write(RELEASED + this.name).catch(() => {});
   }

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { isAbsolute } from 'node:path';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
+import { Backoff } from '@synod/coordination/waiting/waits.ts';
 import { durationText } from '@synod/dashboard/text/quantities.ts';
 import { type HealthFinding, warning } from '../../../host/health.ts';
 import type { Host } from '../../../host/host.ts';
@@ -32,7 +33,6 @@ export class BackupSchedule {
   private readonly plan: BackupPlan;
   private readonly history: BackupHistory;
   private readonly act: CallsOfSchedule['act'];
-  private timer: NodeJS.Timeout | undefined;
   private working: Promise<void> | undefined;
   private process: BackupProcess | undefined;
   private isStopped = false;
@@ -48,15 +48,14 @@ export class BackupSchedule {
   }
 
   begin(): void {
-    this.timer = setInterval(() => {
-      this.working ??= this.takeIfDue().finally(() => {
-        this.working = undefined;
-      });
-    }, SCHEDULE_POLL_MS).unref();
+    this.host.tasks.every('look whether a backup is due', SCHEDULE_POLL_MS, () => {
+      if (this.working !== undefined) return;
+      this.working = this.takeIfDue().finally(() => (this.working = undefined));
+      return this.working;
+    });
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.timer);
     this.isStopped = true;
     this.process?.interrupt();
     await this.working;
@@ -173,6 +172,10 @@ export function isDue(
     return true;
   const success = scheduled.findIndex(({ problem }) => problem === undefined);
   const failures = success < 0 ? scheduled.length : success;
-  const pauseMs = Math.min(FAILURE_PAUSE_FIRST_MS * 2 ** (failures - 1), FAILURE_PAUSE_LAST_MS, intervalMs);
+  const pauseMs = Backoff.pauseMs(
+    FAILURE_PAUSE_FIRST_MS,
+    Math.min(FAILURE_PAUSE_LAST_MS, intervalMs),
+    failures,
+  );
   return (ageOfBackupMs(last, nowMs) ?? Infinity) >= (failures === 0 ? intervalMs : pauseMs);
 }

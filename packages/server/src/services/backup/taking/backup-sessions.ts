@@ -71,6 +71,7 @@ export class BackupSessions {
         problem = error;
       }
       for (const { id } of others) {
+        // After a failure, the next member is asked.
         const begun = await members
           .ask(id, { ...SESSION, timeoutMs: BEGIN_MS_MAX }, call)
           .catch(() => undefined);

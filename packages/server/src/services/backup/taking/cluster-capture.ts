@@ -1,8 +1,8 @@
 /** Captures all groups of the cluster in one turn at this member, and gives their bytes step by step. */
 
 import { setMaxListeners } from 'node:events';
-import { setTimeout as delay } from 'node:timers/promises';
 import { SPARE_TIME } from '@synod/runtime/time/spare-time.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { releaseVersion } from '../../../base/release/release-version.ts';
 import type { BackupShare, BackupUnderWay, CapturedPart } from '../../../host/contract/backup.ts';
 import type { RunningCapability } from '../../../host/contract/capability.ts';
@@ -98,14 +98,15 @@ export class ClusterCapture implements BackupUnderWay {
 
   /** Ends what the parts are reading. */
   close(): void {
+    // Nobody wants the rest, or its error.
     this.steps?.return().catch(() => {});
   }
 
   /** A member that has just started opens its groups if there is a quorum. */
   private async untilOpen(shares: Shares, hasQuorum: Promise<boolean>): Promise<void> {
-    const endMs = performance.now() + OPENING_WAIT_MS;
-    while (this.missingGroups(shares).length > 0 && (await hasQuorum) && performance.now() < endMs)
-      await delay(CAPTURE_POLL_MS, undefined, { signal: this.ended });
+    const isOver = async () => this.missingGroups(shares).length === 0 || !(await hasQuorum);
+    await pollUntil(isOver, { everyMs: CAPTURE_POLL_MS, timeoutMs: OPENING_WAIT_MS, signal: this.ended });
+    this.ended.throwIfAborted();
     for (const name of this.missingGroups(shares)) this.lacksGroup(name);
   }
 
@@ -124,7 +125,7 @@ export class ClusterCapture implements BackupUnderWay {
   /** @param closed the groups that are not waited for any more */
   private async atOneMoment(shares: Shares, closed: readonly string[]) {
     const { service } = this.host;
-    for (const endMs = performance.now() + MOMENT_WAIT_MS; ; ) {
+    const attempt = async (waitedMs: () => number) => {
       this.ended.throwIfAborted();
       const missing = this.missingGroups(shares);
       const obstacle =
@@ -132,19 +133,18 @@ export class ClusterCapture implements BackupUnderWay {
         shares.map(([, share]) => share.obstacle()).find((one) => one !== undefined);
       // A group that was founded just now will be open soon.
       const isNew = missing.some((name) => !closed.includes(name));
-      if ((obstacle === undefined && !isNew) || performance.now() > endMs) {
-        if (obstacle !== undefined) throw new BackupProblem(`${obstacle}. Try again later`);
-        for (const name of missing) this.lacksGroup(name);
-        const { isEmpty, ...main } = storePart(MAIN_GROUP, service, this.ended);
-        const { revision } = service;
-        const ofShares = shares.map(async ([capability, share]) =>
-          (await share.capture()).map((part) => ({ ...part, capability })),
-        );
-        const captured = [{ ...main, capability: '' }, ...(await Promise.all(ofShares)).flat()];
-        return { captured, isEmpty, revision };
-      }
-      await delay(CAPTURE_POLL_MS);
-    }
+      if ((obstacle !== undefined || isNew) && waitedMs() <= MOMENT_WAIT_MS) return undefined;
+      if (obstacle !== undefined) throw new BackupProblem(`${obstacle}. Try again later`);
+      for (const name of missing) this.lacksGroup(name);
+      const { isEmpty, ...main } = storePart(MAIN_GROUP, service, this.ended);
+      const { revision } = service;
+      const ofShares = shares.map(async ([capability, share]) =>
+        (await share.capture()).map((part) => ({ ...part, capability })),
+      );
+      const captured = [{ ...main, capability: '' }, ...(await Promise.all(ofShares)).flat()];
+      return { captured, isEmpty, revision };
+    };
+    return await pollUntil(attempt, { everyMs: CAPTURE_POLL_MS });
   }
 
   private async *stepsOf(parts: readonly CapturedPart[]): AsyncGenerator<FeedStep, void, boolean> {

@@ -1,9 +1,10 @@
 /** Backups in a running member: its calls, history, health, metrics and schedule. The rest loads at the first backup. */
 
-import { setTimeout as delay } from 'node:timers/promises';
 import { question } from '@synod/coordination/control/questions.ts';
+import { ignoreTimeout } from '@synod/coordination/waiting/waits.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { crashOnBug } from '@synod/runtime/time/runtime.ts';
+import { UNREF } from '@synod/runtime/time/waiting.ts';
 import type { RunningCapability } from '../../../host/contract/capability.ts';
 import type { BasicHost, Host, Protocol } from '../../../host/host.ts';
 import { OwnCallError } from '../../../host/own-calls.ts';
@@ -35,7 +36,6 @@ export class MemberBackups implements Protocol {
   private schedule: BackupSchedule | undefined;
   private sessions: Promise<BackupSessions> | undefined;
   private preparing: Promise<unknown> = Promise.resolve();
-  private timer: NodeJS.Timeout | undefined;
   private isStopped = false;
 
   constructor(host: Host, capabilities: ReadonlyMap<string, RunningCapability>) {
@@ -91,13 +91,14 @@ export class MemberBackups implements Protocol {
   serve(): void {
     if (this.isStopped) return;
     void this.history.exchange();
-    this.timer = setInterval(() => this.history.exchange(), HISTORY_EXCHANGE_MS).unref();
+    this.host.tasks.every('exchange the history of backups', HISTORY_EXCHANGE_MS, () =>
+      this.history.exchange(),
+    );
     this.schedule?.begin();
   }
 
   async stop(): Promise<void> {
     this.isStopped = true;
-    clearInterval(this.timer);
     await this.schedule?.stop();
     (await this.sessions)?.stop();
     await this.history.close();
@@ -128,7 +129,10 @@ export class MemberBackups implements Protocol {
   private isPrepared(isAgain: boolean): Promise<boolean> {
     if (!isAgain)
       this.preparing = Promise.all([...this.capabilities.values()].map((one) => one.beforeBackup?.()));
-    return Promise.race([this.preparing.then(() => true), delay(PREPARE_POLL_MS, false, { ref: false })]);
+    const prepared = this.preparing.then(() => true);
+    return UNREF.withTimeout(prepared, PREPARE_POLL_MS, 'preparing').catch(
+      (error) => ignoreTimeout(error) ?? false,
+    );
   }
 
   private async record({ summary, target }: { summary?: BackupSummary; target: string }): Promise<void> {

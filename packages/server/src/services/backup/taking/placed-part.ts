@@ -9,10 +9,10 @@
 import type { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { MemberId } from '@synod/consensus';
 import { SHIPPED_MODULES, type StateModule } from '@synod/coordination';
 import { SPARE_TIME } from '@synod/runtime/time/spare-time.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import type { BackupUnderWay, CapturedPart } from '../../../host/contract/backup.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { frameOf, readFrame } from '../../../host/stream-frames.ts';
@@ -85,14 +85,15 @@ async function captureOwn(
     return undefined;
   const state = await groups.storedState({ name, modules: modules.map((one) => SHIPPED_MODULES.named(one)) });
   if (state === undefined) return undefined;
-  const endMs = performance.now() + MOMENT_WAIT_MS;
-  while (storeObstacle(name, state.service) !== undefined) {
-    if (state.service.backupObstacle() === 'stopped' || performance.now() > endMs) return undefined;
-    await delay(CAPTURE_POLL_MS);
-  }
-  ended.throwIfAborted();
-  const { isEmpty, ...part } = storePart(name, state.service, ended);
-  return part;
+  // The part is captured in the same turn as the check.
+  const attempt = () => {
+    if (storeObstacle(name, state.service) !== undefined)
+      return state.service.backupObstacle() === 'stopped' && null;
+    ended.throwIfAborted();
+    const { isEmpty, ...part } = storePart(name, state.service, ended);
+    return part;
+  };
+  return (await pollUntil(attempt, { everyMs: CAPTURE_POLL_MS, timeoutMs: MOMENT_WAIT_MS })) ?? undefined;
 }
 
 async function captureAt(

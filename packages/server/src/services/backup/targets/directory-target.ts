@@ -61,6 +61,7 @@ export class DirectoryTarget implements BackupTarget {
       await rename(`${path}.new`, path);
       await syncPath(dirname(path));
     } catch (error) {
+      // The first error is the one to report.
       await rm(`${path}.new`, { force: true }).catch(() => {});
       throw new BackupProblem(`could not write to ${this.address}: ${causeOf(error as Error)}`);
     }
@@ -115,8 +116,9 @@ async function makeFolder(path: string): Promise<void> {
  */
 async function inheritAccess(file: FileHandle, directory: string, sharedMode: number): Promise<void> {
   const { uid, gid, mode } = await stat(directory);
-  // This user may not be in the group, and some shares have no owners or modes.
+  // This user may not be in the group, and some shares have no owners.
   await file.chown(process.getuid?.() === 0 ? uid : -1, gid).catch(() => {});
+  // Some shares have no modes.
   if (mode & constants.S_IWGRP && (await file.stat()).gid === gid)
     await file.chmod(sharedMode).catch(() => {});
 }

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
-import { setTimeout as delay } from 'node:timers/promises';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { SAXParser } from 'sax';
 import { authorizationOf, uriEncode } from '../../access-keys/signature-v4.ts';
 import { BackupProblem, TargetRefusal } from '../backup-problem.ts';
@@ -147,7 +147,7 @@ export class S3Target implements BackupTarget {
         if (pauseMs === undefined || !mayPass(reply)) return reply;
       } else if (pauseMs === undefined)
         throw new BackupProblem(`could not reach ${url}: ${describeFailure(reply, access)}`);
-      await delay(pauseMs);
+      await sleep(pauseMs);
     }
   }
 

@@ -1,9 +1,9 @@
 /** Sends the changes below a prefix as lines of JSON, no faster than a person can follow. */
 import type { ServerResponse } from 'node:http';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { WatchEvents } from '@synod/coordination';
 import type { WatchSink } from '@synod/coordination/service/service-api.ts';
 import { type ShownChange, WATCH_CHANGES_MAX, type WatchLine } from '@synod/dashboard/api/calls.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { WATCH_LINE_INTERVAL_MS, WATCH_SILENCE_MS_MAX } from '../../../host/page-calls/limits.ts';
 import type { PageCall } from '../../../host/page-calls/page-call.ts';
 import { refusalFor } from '../../../host/page-calls/page-refusal.ts';
@@ -35,7 +35,7 @@ export async function watchLive(
         sentMs = performance.now();
         stream.requestProgressOfAll();
       }
-      await delay(WATCH_LINE_INTERVAL_MS);
+      await sleep(WATCH_LINE_INTERVAL_MS);
     }
     response.end();
   } finally {

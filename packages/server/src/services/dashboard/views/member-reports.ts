@@ -3,7 +3,6 @@
  * milliseconds, as four bytes. The answer is JSON, up to the end of the stream.
  */
 
-import { once } from 'node:events';
 import { statfs } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
@@ -14,6 +13,7 @@ import { HISTORY_MS, type LoadSample, type OverviewFacts } from '@synod/dashboar
 import { byName, type MemberVitals } from '@synod/dashboard/glance/glance.ts';
 import { connectedPeers, GLANCE_METRICS } from '@synod/dashboard/glance/member-load.ts';
 import { spaceIn } from '@synod/runtime/volume/volume-space.ts';
+import { orAborted } from '@synod/sdk/cancellation.ts';
 import { releaseName, releaseVersion } from '../../../base/release/release-version.ts';
 import type { DashboardPart } from '../../../host/contract/capability.ts';
 import type { Host } from '../../../host/host.ts';
@@ -89,6 +89,7 @@ export class MemberReports {
   private gather(wanted: Wanted): Promise<Report[] | undefined> {
     const { service, config, health } = this.host;
     const { ids, historyMs } = wanted;
+    // An observer that is cut off has no reports.
     if (config.observe !== undefined) return health.uplink.ask(MEMBER_REPORTS, wanted).catch(() => undefined);
     return Promise.all(
       ids.map((id) => (id === service.memberId ? this.own(historyMs) : this.ofPeer(id, historyMs))),
@@ -97,6 +98,7 @@ export class MemberReports {
 
   private async own(historyMs: number): Promise<Report> {
     const { service, groups } = this.host;
+    // The page does without these figures.
     const disk = await statfs(this.host.config.dataDirectory).catch(() => undefined);
     const ofCapabilities = await Promise.all((await this.capabilities()).map((part) => part.vitals?.()));
     const connectedTo = await this.connected();
@@ -140,10 +142,8 @@ export class MemberReports {
   private async ofPeer(id: string, historyMs: number): Promise<Report> {
     if (!(await this.connected()).includes(id)) return { isReachable: false };
     const late = AbortSignal.timeout(this.timeoutMs(id));
-    const report = await Promise.race([
-      this.ask(id, historyMs, late).catch(() => undefined),
-      once(late, 'abort').then(() => undefined),
-    ]);
+    // A member that fails or is late has no report.
+    const report = await orAborted(this.ask(id, historyMs, late), late).catch(() => undefined);
     // A member without a dashboard refuses the stream at once.
     return report ?? { isReachable: !late.aborted && (await this.connected()).includes(id) };
   }

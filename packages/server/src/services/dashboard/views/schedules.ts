@@ -1,6 +1,5 @@
 /** The SDK's schedules with their runs, below any prefix. A visitor sees those whose keys they may all read. */
 import { randomUUID } from 'node:crypto';
-import { setTimeout as delay } from 'node:timers/promises';
 import {
   isAskedFor,
   readScheduleKey,
@@ -11,9 +10,11 @@ import {
 import { type Command, type CommandResult, key, putCommand } from '@synod/coordination';
 import type { Keyspace } from '@synod/coordination/keyspace/keyspace.ts';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
+import { ignoreTimeout } from '@synod/coordination/waiting/waits.ts';
 import type { ShownRun, ShownSchedule, ShownTrouble } from '@synod/dashboard/api/application.ts';
 import type { ShownRows } from '@synod/dashboard/api/calls.ts';
 import { escaped } from '@synod/dashboard/text/byte-text.ts';
+import { UNREF } from '@synod/runtime/time/waiting.ts';
 import type { Admission } from '../../../base/admission/admission.ts';
 import { INNER_ROWS_MAX, ROWS_MAX, TROUBLES_MAX, UNATTENDED_MS } from '../../../host/page-calls/limits.ts';
 import type { PageCall } from '../../../host/page-calls/page-call.ts';
@@ -79,7 +80,7 @@ export class ScheduleViews {
       });
     }
     if (this.searching)
-      await Promise.race([this.searching, delay(SEARCH_WAIT_MS, undefined, { ref: false })]);
+      await UNREF.withTimeout(this.searching, SEARCH_WAIT_MS, 'the search').catch(ignoreTimeout);
     return this.bases;
   }
 

@@ -2,8 +2,8 @@
  * The course of every import. A comparison mends what differs, so the target is verified once a comparison has nothing to mend.
  * To follow a source, only its changes are copied between the first comparison and the last ones.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { CommandFailure } from '../../../terminal/commands/command-failure.ts';
 import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { ProgressLine } from '../../../terminal/process/progress-line.ts';
@@ -42,6 +42,7 @@ export async function runImport(command: string, run: ImportRun, open: () => Cop
   try {
     const copy = open();
     const findings = await makeEqual(copy, run, report).catch(async (error: unknown) => {
+      // The first error is the one to report.
       await copy.finish(false).catch(() => {});
       throw error;
     });
@@ -103,7 +104,7 @@ async function follow(
       trouble = message;
       isBehind = true;
     }
-    await sleep(CATCH_UP_INTERVAL_MS, undefined, { signal: stop }).catch(() => {});
+    await sleep(CATCH_UP_INTERVAL_MS, stop);
   }
 }
 

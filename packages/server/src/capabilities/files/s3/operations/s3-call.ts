@@ -1,5 +1,4 @@
 /** What an operation gets, and the steps that many operations share. */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
 import type { FileCondition } from '@synod/coordination/files/model/file-changes.ts';
 import type { FileLookup } from '@synod/coordination/files/model/file-questions.ts';
@@ -10,6 +9,7 @@ import {
   type StoredFile,
 } from '@synod/coordination/files/model/file-values.ts';
 import { WEB_SINCE } from '@synod/coordination/files/model/limits.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import type { RemoteCalls } from '../../../../engine/threads/call-channel.ts';
 import type { Passphrases } from '../../../../host/member-config.ts';
 import type { DoorAdmission } from '../../access/admission.ts';
@@ -55,8 +55,8 @@ export const OWNER = { ID: 'synod', DisplayName: 'synod' } as const;
 
 /** Members of an earlier release would store the setting and not follow it. */
 export async function requireWebVersion({ member }: S3Parts, what: string): Promise<void> {
-  for (const endMs = performance.now() + VERSION_WAIT_MS; performance.now() < endMs; await delay(100))
-    if ((await member.clusterVersion()) >= WEB_SINCE) return;
+  const hasRisen = async () => (await member.clusterVersion()) >= WEB_SINCE;
+  if (await pollUntil(hasRisen, { everyMs: 100, timeoutMs: VERSION_WAIT_MS })) return;
   throw new S3Error(
     'InvalidRequest',
     `A member runs an earlier release that has no ${what}. Upgrade all members first.`,

@@ -1,7 +1,7 @@
 /** Removes what the buckets' lifecycle rules call expired. Two members may sweep at once: every removal is conditional. */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
 import { ignoreRefusal } from '@synod/coordination/files/model/file-refusal.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import type { DoorHost } from '../../api/door-api.ts';
 import { ATTRIBUTE } from '../../exchange/attribute-names.ts';
 import { parseXml } from '../../exchange/xml-reader.ts';
@@ -27,7 +27,7 @@ export class LifecycleSweeps {
 
   /** The leader sweeps all buckets regularly. */
   start(): void {
-    setInterval(() => this.sweepAll().catch((error) => this.failed(error)), SWEEP_INTERVAL_MS).unref();
+    this.host.tasks.every('look for buckets with lifecycle rules', SWEEP_INTERVAL_MS, () => this.sweepAll());
   }
 
   sweepSoon(bucket: string): void {
@@ -79,7 +79,7 @@ export async function sweepBucket(files: FileAccess, bucket: string, nowMs: numb
     );
     if ((await currentText()) !== text) return;
     if (expired.length > 0) await files.change('remove', { bucket, files: expired });
-    await delay(PAGE_PAUSE_MS);
+    await sleep(PAGE_PAUSE_MS);
   }
 }
 
