@@ -51,6 +51,13 @@ export interface StandingMemory {
   tearDown(steps: Iterator<unknown>): void;
 }
 
+interface AdmissionParts {
+  readonly parts: WorkParts;
+  readonly standingBudget: ByteBudget;
+  /** Empty for the cluster's own clients. */
+  readonly namespace: string;
+}
+
 const READING: RequestKind = { name: '(reading long requests)' };
 const TEARING_DOWN: RequestKind = { name: '(ending watches)' };
 
@@ -58,39 +65,27 @@ export class Admission {
   /** A budget of its own, so that watches leave their owner the memory for its requests. */
   private readonly standingBudget: ByteBudget;
   private readonly parts: WorkParts;
-  private readonly namespace: string = '';
+  private readonly namespace: string;
 
   /**
-   * @param memoryBytes this thread's part of the member's memory limit
-   * @param standingBaseBytes the memory of which watches get their share
+   * @param memory this thread's part of the member's memory limit in bytes, or what another admission shares with a namespace
+   * @param standingBaseBytes the memory of which watches get their share. Default: `memory`
    */
   constructor(
-    memoryBytes = Number.POSITIVE_INFINITY,
+    memory: number | AdmissionParts = Number.POSITIVE_INFINITY,
     timers: TimerClock = SYSTEM_CLOCK,
-    standingBaseBytes = memoryBytes,
+    standingBaseBytes?: number,
   ) {
-    const clock = timers === SYSTEM_CLOCK ? SYSTEM_TURN_CLOCK : timers;
-    const lanes = new Lanes(clock.nowMs());
-    const budget = new ByteBudget(Math.min(UNDER_WAY_SHARE * memoryBytes, UNDER_WAY_BYTES_MAX), timers);
-    const turns = new Turns(clock, lanes);
-    this.standingBudget = new ByteBudget(
-      Math.min(STANDING_SHARE * standingBaseBytes, STANDING_BYTES_MAX),
-      timers,
-    );
-    this.parts = {
-      clock,
-      lanes,
-      budget,
-      turns,
-      answers: new LongAnswers(budget, Math.min(ANSWER_SHARE * memoryBytes, ANSWER_BYTES_MAX), timers),
-      windows: new WriteWindows(clock),
-      refusals: { busy: 0, tooLarge: 0, stalled: 0 },
-    };
+    const { parts, standingBudget, namespace } =
+      typeof memory === 'number' ? newParts(memory, timers, standingBaseBytes ?? memory) : memory;
+    this.parts = parts;
+    this.standingBudget = standingBudget;
+    this.namespace = namespace;
   }
 
   /** For the clients of a namespace. Together they get as much as the cluster's own clients. */
   within(namespace: string): Admission {
-    return Object.create(this, { namespace: { value: namespace } });
+    return new Admission({ parts: this.parts, standingBudget: this.standingBudget, namespace });
   }
 
   /** The caller must `end` the result. @param user undefined without authentication */
@@ -188,6 +183,27 @@ export class Admission {
   load(): LoadTables {
     return this.parts.lanes.tables(this.parts.clock.nowMs());
   }
+}
+
+function newParts(memoryBytes: number, timers: TimerClock, standingBaseBytes: number): AdmissionParts {
+  const clock = timers === SYSTEM_CLOCK ? SYSTEM_TURN_CLOCK : timers;
+  const lanes = new Lanes(clock.nowMs());
+  const budget = new ByteBudget(Math.min(UNDER_WAY_SHARE * memoryBytes, UNDER_WAY_BYTES_MAX), timers);
+  const turns = new Turns(clock, lanes);
+  const standingBudget = new ByteBudget(
+    Math.min(STANDING_SHARE * standingBaseBytes, STANDING_BYTES_MAX),
+    timers,
+  );
+  const parts = {
+    clock,
+    lanes,
+    budget,
+    turns,
+    answers: new LongAnswers(budget, Math.min(ANSWER_SHARE * memoryBytes, ANSWER_BYTES_MAX), timers),
+    windows: new WriteWindows(clock),
+    refusals: { busy: 0, tooLarge: 0, stalled: 0 },
+  };
+  return { parts, standingBudget, namespace: '' };
 }
 
 /** Kinds are compared by identity. So this makes one for each name, which must come from a table of the server. */

@@ -32,35 +32,42 @@ interface Shared {
   readonly wishes: (() => boolean)[];
 }
 
+class KnownOutcomes {
+  /** By the digest of a hash and a password. A new password has a new hash, so the old one stops working at once. */
+  readonly right = new Map<string, true>();
+  /** By sender and digest. They are apart, so that wrong passwords do not displace right ones. */
+  readonly sentRight = new Map<string, true>();
+  readonly sentWrong = new Map<string, true>();
+  readonly underWay = new Map<string, Shared>();
+  readonly digestKey = randomBytes(32);
+}
+
 export class PasswordHasher {
   /** Whether the text is the secret of one of the user's login keys, in this member's current state. */
   readonly isLoginSecret: (user: string, text: string) => boolean;
-  readonly pace = new SignInPace();
-  private readonly cost: number;
+  readonly pace: SignInPace;
+  private readonly options: PasswordHasherOptions;
   private readonly workers: PasswordWorkers;
-  /** By the digest of a hash and a password. A new password has a new hash, so the old one stops working at once. */
-  private readonly right = new Map<string, true>();
-  /** By sender and digest. They are apart, so that wrong passwords do not displace right ones. */
-  private readonly sentRight = new Map<string, true>();
-  private readonly sentWrong = new Map<string, true>();
-  private readonly underWay = new Map<string, Shared>();
-  private readonly digestKey = randomBytes(32);
+  private readonly known: KnownOutcomes;
 
-  constructor(options: PasswordHasherOptions) {
-    this.cost = options.cost;
+  /** @param base another hasher, whose workers, pace and known outcomes this one shares */
+  constructor(options: PasswordHasherOptions, base?: PasswordHasher) {
+    this.options = options;
     this.isLoginSecret = options.isLoginSecret ?? (() => false);
-    this.workers = new PasswordWorkers(options);
+    this.pace = base?.pace ?? new SignInPace();
+    this.workers = base?.workers ?? new PasswordWorkers(options);
+    this.known = base?.known ?? new KnownOutcomes();
   }
 
-  /** For other users than the cluster's, whose login keys must not count. It shares the workers. */
+  /** For other users than the cluster's, whose login keys must not count. */
   withoutLoginKeys(): PasswordHasher {
-    return Object.create(this, { isLoginSecret: { value: () => false } });
+    return new PasswordHasher({ ...this.options, isLoginSecret: () => false }, this);
   }
 
   /** `done` gets undefined if too many passwords wait. */
   hash(password: string, done: (hash: string | undefined) => void): void {
     this.workers.put({
-      task: { kind: 'hash', password, cost: this.cost },
+      task: { kind: 'hash', password, cost: this.options.cost },
       address: '',
       account: 'new passwords',
       isWanted: () => true,
@@ -74,13 +81,13 @@ export class PasswordHasher {
    */
   async verify({ user, password, address, isGone }: PasswordTry, hash: string | undefined): Promise<Outcome> {
     if (this.isLoginSecret(user, password)) return true;
-    const digest = createHmac('sha256', this.digestKey).update(`${hash}:${password}`).digest('base64');
+    const digest = createHmac('sha256', this.known.digestKey).update(`${hash}:${password}`).digest('base64');
     const sender = senderOf(address, user);
     const sent = `${sender} ${digest}`;
     // Some clients send their password with every request.
-    if (this.sentRight.has(sent)) return true;
+    if (this.known.sentRight.has(sent)) return true;
     // An outdated password is no guess, so it does not slow down the sender's other passwords.
-    if (this.sentWrong.has(sent))
+    if (this.known.sentWrong.has(sent))
       return UNREF.sleep(this.pace.take(sent, REPEAT_INTERVAL_MS) ?? TRY_WAIT_MS_MAX).then(() => false);
     return await this.shared(
       sent,
@@ -90,14 +97,14 @@ export class PasswordHasher {
         if (waitMs === undefined) return undefined;
         if (waitMs > 0) await UNREF.sleep(waitMs);
         const matches =
-          this.right.get(digest) ??
+          this.known.right.get(digest) ??
           (await this.shared(digest, isWanted, (isStillWanted) =>
             this.compare(password, hash, address, isStillWanted),
           ));
         if (matches === undefined) return undefined;
-        remember(matches ? this.sentRight : this.sentWrong, sent, true);
+        remember(matches ? this.known.sentRight : this.known.sentWrong, sent, true);
         if (matches) {
-          remember(this.right, digest, true);
+          remember(this.known.right, digest, true);
           this.pace.refund(sender);
         }
         return matches;
@@ -115,12 +122,14 @@ export class PasswordHasher {
     wish: () => boolean,
     begin: (isWanted: () => boolean) => Promise<Outcome>,
   ): Promise<Outcome> {
-    const known = this.underWay.get(key);
-    known?.wishes.push(wish);
-    if (known !== undefined) return known.outcome;
+    const begun = this.known.underWay.get(key);
+    begun?.wishes.push(wish);
+    if (begun !== undefined) return begun.outcome;
     const wishes = [wish];
-    const outcome = begin(() => wishes.some((waits) => waits())).finally(() => this.underWay.delete(key));
-    this.underWay.set(key, { outcome, wishes });
+    const outcome = begin(() => wishes.some((waits) => waits())).finally(() =>
+      this.known.underWay.delete(key),
+    );
+    this.known.underWay.set(key, { outcome, wishes });
     return outcome;
   }
 
@@ -132,7 +141,7 @@ export class PasswordHasher {
   ): Promise<Outcome> {
     return new Promise((resolve) =>
       this.workers.put({
-        task: { kind: 'compare', password, hash: hash ?? hashOfNobody(this.cost) },
+        task: { kind: 'compare', password, hash: hash ?? hashOfNobody(this.options.cost) },
         address: sourceOf(address),
         // All unknown names share a queue.
         account: hash ?? '',

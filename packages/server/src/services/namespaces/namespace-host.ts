@@ -34,14 +34,14 @@ export function namespaceHost(
   const log = withFacts(host.log, { namespace: name });
   const metrics = host.metrics.part({ namespace: name }, closing);
   const elsewhere = `this is the port of the namespace ${name}. Ask at the cluster's own port`;
+  const refuse = (): never => {
+    throw new OwnCallError(STATUS.failedPrecondition, elsewhere);
+  };
   const calls = new OwnCalls(() => service);
   calls.elsewhere = () => elsewhere;
   serveImports(calls, service);
   // `synod snapshot save` asks which groups its snapshot lacks.
-  calls.passOn(BACKUP_CALLS, async ({ action }) => {
-    if (action === 'groups') return { groups: [] };
-    throw new OwnCallError(STATUS.failedPrecondition, elsewhere);
-  });
+  calls.passOn(BACKUP_CALLS, async ({ action }) => (action === 'groups' ? { groups: [] } : refuse()));
   const noVerdict: HttpRoute = {
     ...CLUSTER_HEALTH_ROUTE,
     handler: (_, response) => sendText(response, 404, `${elsewhere}\n`),
@@ -70,7 +70,15 @@ export function namespaceHost(
       survey: (done) => done({ sightings: [], absent: [] }),
     },
     checks: new HealthChecks(),
-    health: Object.create(health, { route: { value: noVerdict } }),
+    health: {
+      judge: async () => refuse(),
+      recent: async () => refuse(),
+      get uplink() {
+        return refuse();
+      },
+      diskTrouble: () => health.diskTrouble(),
+      route: noVerdict,
+    },
     log,
     audit: audit && ((entry) => audit({ ...entry, namespace: name })),
     metrics,
