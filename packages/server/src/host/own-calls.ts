@@ -17,6 +17,7 @@ import type {
 import { ControlRefusal, refusalOf } from '@synod/coordination/control/ports.ts';
 import { keyspaceModule } from '@synod/coordination/keyspace/keyspace-module.ts';
 import type { CoordinationService, ServiceFailure } from '@synod/coordination/service/service-api.ts';
+import type { Refusal } from '@synod/coordination/state/caller.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import { crashOnBug } from '@synod/runtime/time/runtime.ts';
 import { kindsOf } from '../base/admission/admission.ts';
@@ -80,6 +81,16 @@ export class StaleCaller extends OwnCallError {
   constructor() {
     super(STATUS.unauthenticated, 'users or roles have changed: sign in again');
   }
+}
+
+const ROOT_NEEDED =
+  'the root role. In a managed cluster, the admin.env of each member has the credentials of root';
+
+/** @param needed what the caller lacks if there is a refusal @throws OwnCallError */
+export function requireRights(refusal: Refusal | undefined, needed: string): void {
+  if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
+  if (refusal !== undefined)
+    throw new OwnCallError(STATUS.permissionDenied, `permission denied: this needs ${needed}`);
 }
 
 export function fieldIn({ input }: OwnCall, name: string): unknown {
@@ -251,6 +262,11 @@ export class OwnCalls {
     }
   }
 
+  /** For an action of `access: 'user'` whose input asks for more. @throws OwnCallError */
+  requireRoot({ caller }: OwnCall): void {
+    requireRights(this.rights().accessRefusal(caller, 'root'), ROOT_NEEDED);
+  }
+
   private async admit(service: OwnService, call: OwnCall): Promise<void> {
     const rules = rulesOf(service, call.action);
     if (rules === undefined)
@@ -263,12 +279,7 @@ export class OwnCalls {
     const check = () => (access === 'root' ? rights.accessRefusal(call.caller, 'root') : undefined);
     const isCurrent = quorumRound === 'always' || rights.hasLeader;
     const refusal = quorumRound ? answered(await read(rights, keyspaceModule, isCurrent, check)) : check();
-    if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
-    if (refusal !== undefined)
-      throw new OwnCallError(
-        STATUS.permissionDenied,
-        'permission denied: this needs the root role. In a managed cluster, the admin.env of each member has the credentials of root',
-      );
+    requireRights(refusal, ROOT_NEEDED);
     for (const [name, kind] of Object.entries(needs)) (kind === 'text' ? textIn : textsIn)(call, name);
   }
 }

@@ -25,7 +25,7 @@ import {
   fieldIn,
   type OwnCall,
   OwnCallError,
-  StaleCaller,
+  requireRights,
   textIn,
   textsIn,
 } from '../../host/own-calls.ts';
@@ -84,7 +84,7 @@ export function undoActions(host: BasicHost) {
     answered(await read(service, undoModule, false, at));
   return {
     async locateKeys(input: Located, call: OwnCall): Promise<UndoPlace> {
-      await requirePermission(host, call, spanOf(input.path));
+      await requirePermission(host, call, input.path);
       return await look((state) => {
         const { revision, compactRevision } = state.keyspace;
         const past = locate(state, input, 'revision');
@@ -97,11 +97,11 @@ export function undoActions(host: BasicHost) {
     async readKeys(query: KeysQuery, call: OwnCall): Promise<KeysPage> {
       requireCounts(query.revision);
       if (!textIn(call, 'from').startsWith(query.path)) throw malformed();
-      await requirePermission(host, call, spanOf(query.path));
+      await requirePermission(host, call, query.path);
       return await look(({ keyspace }) => keysPage(keyspace, query));
     },
     async writeKeys({ path, writes }: { path: string; writes: readonly KeyWrite[] }, call: OwnCall) {
-      await requirePermission(host, call, spanOf(path));
+      await requirePermission(host, call, path);
       if (!Array.isArray(writes)) throw malformed();
       const computed = host.calls.keys?.prefix;
       let operations = writes.map(operationOf);
@@ -150,7 +150,7 @@ export function undoActions(host: BasicHost) {
     },
     /** Says whose backups suit, from when an age counts, and which protocol the namespace `of` has. */
     async identify({ of }: { readonly of?: string }, call: OwnCall) {
-      if (of) await requirePermission(host, call, 'root');
+      if (of) host.calls.requireRoot(call);
       const protocol = answered(
         await read(service, namespacesModule, false, (all) => all.named(of ?? '')?.protocol),
       );
@@ -211,28 +211,20 @@ function spanOf(prefix: string): KeySpan {
   return { from: key(prefix || '\0'), to: key(prefixEnd(prefix)) };
 }
 
-async function requirePermission(
-  { service }: BasicHost,
-  { caller }: OwnCall,
-  to: KeySpan | 'root',
-): Promise<void> {
-  const refusal = answered(
-    await read(service, authModule, false, ({ isEnabled, rights }) => {
-      if (!isEnabled) return undefined;
-      return to === 'root'
-        ? rights.refusalOfRoot(caller)
-        : (rights.refusalOfSpan(caller, to, 'read') ?? rights.refusalOfSpan(caller, to, 'write'));
-    }),
+/** The declaration admits every user, because only the input names the keys. */
+async function requirePermission({ service }: BasicHost, { caller }: OwnCall, prefix: string): Promise<void> {
+  const span = spanOf(prefix);
+  const refusal = await read(service, authModule, false, ({ isEnabled, rights }) =>
+    isEnabled
+      ? (rights.refusalOfSpan(caller, span, 'read') ?? rights.refusalOfSpan(caller, span, 'write'))
+      : undefined,
   );
-  if (refusal?.code === 'authRevisionOld') throw new StaleCaller();
-  const needed = to === 'root' ? 'the root role' : 'read and write permission for the whole prefix';
-  if (refusal !== undefined)
-    throw new OwnCallError(STATUS.permissionDenied, `permission denied: this needs ${needed}`);
+  requireRights(answered(refusal), 'read and write permission for the whole prefix');
 }
 
 /** A namespace's own list of namespaces is empty, so its clients reach no other (NS1). */
 async function passToNamespace(host: BasicHost, call: OwnCall): Promise<object> {
-  await requirePermission(host, call, 'root');
+  host.calls.requireRoot(call);
   const name = textIn(call, 'namespace');
   const group = answered(await read(host.service, namespacesModule, false, (all) => all.named(name)?.group));
   if (group === undefined)

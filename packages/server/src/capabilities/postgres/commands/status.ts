@@ -1,10 +1,10 @@
 /** `synod postgres status` and `synod postgres hand-over`. */
 import { alignedText } from '../../../terminal/process/help-layout.ts';
-import type { OperatorRequest, PostgresStatus } from '../proxy/operator-requests.ts';
+import type { OperatorAnswer, OperatorRequest, PostgresStatus } from '../proxy/operator-requests.ts';
 import { connectAsOperator, type DatabaseUrlOption, databaseUrl } from './database-url.ts';
 
 export async function showStatus(options: DatabaseUrlOption & { readonly json?: boolean }): Promise<void> {
-  const status = await askMember<PostgresStatus>(options, { kind: 'status' });
+  const status = await askMember(options, { kind: 'status' });
   process.stdout.write(options.json === true ? `${JSON.stringify(status)}\n` : statusText(status));
   if (status.members.some(({ role }) => role === 'upgrading'))
     throw new Error('no primary serves during the upgrade. "synod postgres upgrade" shows its progress');
@@ -13,16 +13,16 @@ export async function showStatus(options: DatabaseUrlOption & { readonly json?: 
 }
 
 export async function handOver(to: string | undefined, options: DatabaseUrlOption): Promise<void> {
-  process.stdout.write(`${await askMember<string>(options, { kind: 'handOver', to })} is the primary.\n`);
+  process.stdout.write(`${await askMember(options, { kind: 'handOver', to })} is the primary.\n`);
 }
 
-export async function askMember<Answer>(
+export async function askMember<Request extends OperatorRequest>(
   options: DatabaseUrlOption,
-  request: OperatorRequest,
-): Promise<Answer> {
+  request: Request,
+): Promise<OperatorAnswer<Request>> {
   const connection = await connectAsOperator(databaseUrl(options));
   connection.sendJson(request);
-  return connection.nextJson<Answer>().finally(() => connection.close());
+  return connection.nextJson<OperatorAnswer<Request>>().finally(() => connection.close());
 }
 
 function statusText({ members, timeline, lsn }: PostgresStatus): string {

@@ -2,11 +2,10 @@
 
 import { sleep } from '@synod/runtime/time/waiting.ts';
 import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
-import type { OperatorRequest, PostgresStatus } from '../proxy/operator-requests.ts';
-import type { UpgradeProgress } from '../roles/upgrade-terms.ts';
+import type { OperatorAnswer, OperatorRequest } from '../proxy/operator-requests.ts';
+import type { UpgradeProgress, UpgradeView } from '../roles/upgrade-terms.ts';
 import { QUESTION_MS, WATCH_MS } from '../settings/limits.ts';
 import { UNREACHABLE_MS } from '../upgrade/limits.ts';
-import type { UpgradeView } from '../upgrade/questions.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 import { connectAsOperator, type DatabaseUrl, type DatabaseUrlOption, databaseUrl } from './database-url.ts';
 
@@ -25,7 +24,7 @@ export async function upgrade(options: Options): Promise<void> {
   const members = new AnyMember(databaseUrl(options));
   try {
     const major = to === undefined ? undefined : Number(to);
-    const attempt = await members.ask<UpgradeProgress>({ kind: 'upgrade', major, isCheck, rehearses });
+    const attempt = await members.ask({ kind: 'upgrade', major, isCheck, rehearses });
     if (!isCheck)
       sayOnStderr(
         'Ctrl-C cancels the upgrade until it is decided. If this command ends otherwise, the upgrade goes on.',
@@ -59,7 +58,7 @@ async function untilDecided(members: AnyMember, attempt: UpgradeProgress): Promi
   process.once('SIGINT', cancel);
   for (const shown = { lines: 0, bytes: 0 }; ; await sleep(WATCH_MS)) {
     const asked: string = kind;
-    const view = await members.insist<UpgradeView>({ kind, id, member });
+    const view = await members.insist({ kind, id, member });
     if (asked === kind && view.progress !== null) kind = 'upgradeProgress';
     const lines = view.progress?.lines.slice(shown.lines) ?? [];
     for (const line of lines) console.log(line);
@@ -81,7 +80,7 @@ async function untilDecided(members: AnyMember, attempt: UpgradeProgress): Promi
 async function untilServed(members: AnyMember, major: number): Promise<void> {
   console.log(`Decided: the database has PostgreSQL ${major}. The members unpack it.`);
   for (const shown = new Set<string>(); ; await sleep(WATCH_MS)) {
-    const { primary, members: all } = await members.insist<PostgresStatus>({ kind: 'status' });
+    const { primary, members: all } = await members.insist({ kind: 'status' });
     const late = all.filter(({ role, version = '' }) =>
       role === 'primary' || role === 'standby' ? Number.parseInt(version, 10) !== major : role !== 'witness',
     );
@@ -112,13 +111,13 @@ class AnyMember {
     this.url = url;
   }
 
-  async ask<Answer>(request: OperatorRequest): Promise<Answer> {
+  async ask<Request extends OperatorRequest>(request: Request): Promise<OperatorAnswer<Request>> {
     this.connection ??= await connectAsOperator(this.url);
     this.connection.sendJson(request);
     return this.connection.nextJson();
   }
 
-  async insist<Answer>(request: OperatorRequest): Promise<Answer> {
+  async insist<Request extends OperatorRequest>(request: Request): Promise<OperatorAnswer<Request>> {
     for (const deadline = performance.now() + UNREACHABLE_MS; ; await sleep(QUESTION_MS))
       try {
         return await this.ask(request);

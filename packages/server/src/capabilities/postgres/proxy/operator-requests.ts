@@ -1,22 +1,31 @@
 /** What `synod postgres` asks a member, on a connection that has logged in as a superuser of PostgreSQL. */
 import type { PostgresReport } from '../roles/peers.ts';
-import type { UpgradeOrder, UpgradeProgress } from '../roles/upgrade-terms.ts';
+import type { UpgradeOrder, UpgradeProgress, UpgradeView } from '../roles/upgrade-terms.ts';
 
 /** A startup message with this parameter asks for the member itself. The value is the version of the requests. */
 export const OPERATOR_PARAMETER = 'synod_operator';
 export const OPERATOR_VERSION = '1';
 
 export type OperatorRequest =
-  /** Answered by a PostgresStatus. */
   | { readonly kind: 'status' }
-  /** Answered by the name of the new primary. */
   | { readonly kind: 'handOver'; readonly to: string | undefined }
-  /** Answered by an UpgradeProgress as soon as the attempt has begun. */
   | ({ readonly kind: 'upgrade' } & UpgradeOrder)
-  /** Answered by an UpgradeView. */
   | ({ readonly kind: 'upgradeProgress' | 'cancelUpgrade' } & Pick<UpgradeProgress, 'id' | 'member'>)
-  /** Answered by the records of an image, the end of the copy, and a BackupPosition. */
   | { readonly kind: 'backup'; readonly since: BackupPosition | undefined };
+
+interface OperatorAnswers {
+  status: PostgresStatus;
+  /** The name of the new primary. */
+  handOver: string;
+  /** As soon as the attempt has begun. */
+  upgrade: UpgradeProgress;
+  upgradeProgress: UpgradeView;
+  cancelUpgrade: UpgradeView;
+  /** After the records of an image, and the end of the copy. */
+  backup: BackupPosition;
+}
+
+export type OperatorAnswer<Request extends OperatorRequest> = OperatorAnswers[Request['kind']];
 
 export interface BackupPosition {
   readonly database: string;

@@ -11,7 +11,6 @@ import { continuedImage, resumeLsn, wholeImage } from '../log/archive-image.ts';
 import { foundedDatabase, lastTimeline } from '../log/log-state.ts';
 import { lsnText } from '../log/positions.ts';
 import { catchUp } from '../replication/reign.ts';
-import type { PostgresReport } from '../roles/peers.ts';
 import { QUESTION_MS, STALL_MS, STARTUP_BYTES_MAX, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
 import { MessageStream } from '../wire/message-stream.ts';
@@ -189,9 +188,7 @@ export class OperatorService {
     const isDone = (): boolean => archive.state.reign > reign && archive.state.phase === 'serving';
     for (let busyAtMs = performance.now(); !(await changes.until(isDone, QUESTION_MS)); ) {
       // There is no primary for a part of the hand-over.
-      const report = (await this.router.askPrimary({ kind: 'report' }).catch(() => {})) as
-        | PostgresReport
-        | undefined;
+      const report = await this.router.askPrimary({ kind: 'report' }).catch(() => undefined);
       if (report?.isHandingOver || report?.role === 'promoting') busyAtMs = performance.now();
       if (performance.now() - busyAtMs > STALL_MS)
         throw new Error('the hand-over has not finished yet. See "synod postgres status"');

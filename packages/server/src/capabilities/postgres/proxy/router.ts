@@ -4,7 +4,7 @@ import { type MemberId, unreachable } from '@synod/consensus';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { MovedSession } from '../moving/session-state.ts';
 import { sendRound } from '../roles/archive-source.ts';
-import type { PostgresPeerRequest, SqlSessionRequest } from '../roles/peers.ts';
+import type { PeerAnswer, PostgresPeerRequest, SqlSessionRequest } from '../roles/peers.ts';
 import type { Supervisor } from '../roles/supervisor.ts';
 import { sendBaseCopy } from '../roles/witness.ts';
 import { PRIMARY_WAIT_MS, QUESTION_MS, RETRY_FIRST_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
@@ -60,14 +60,20 @@ export class PrimaryRouter {
     });
   }
 
-  askPrimary(question: Question): Promise<unknown> {
+  askPrimary<Asked extends Question>(question: Asked): Promise<PeerAnswer<Asked>> {
     const { archive, self } = this.supervisor.parts;
     return this.ask(archive.state.primary ?? self, question, 2 * QUESTION_MS);
   }
 
-  ask(member: MemberId, question: Question, timeoutMs: number): Promise<unknown> {
+  ask<Asked extends Question>(
+    member: MemberId,
+    question: Asked,
+    timeoutMs: number,
+  ): Promise<PeerAnswer<Asked>> {
     const { peers, self } = this.supervisor.parts;
-    return member === self ? this.answer(question) : peers.ask(member, question, timeoutMs);
+    return member === self
+      ? (this.answer(question) as Promise<PeerAnswer<Asked>>)
+      : peers.ask(member, question, timeoutMs);
   }
 
   /** Serves a stream that another member has opened. */
@@ -94,7 +100,7 @@ export class PrimaryRouter {
     }
   }
 
-  private async answer(question: Question): Promise<unknown> {
+  private async answer(question: Question): Promise<PeerAnswer<Question>> {
     switch (question.kind) {
       case 'report':
         return this.supervisor.report();

@@ -136,7 +136,7 @@ export class ArchiveFetcher {
     const { archive, peers, self, stopped } = this.parts;
     stopped.throwIfAborted();
     const request = { kind: 'archive', member: self, position: positionOf(archive.state), incoming } as const;
-    const [round, peer] = await peers.open<ArchiveRound | null>(source, request, 2 * QUESTION_MS);
+    const [round, peer] = await peers.open(source, request, 2 * QUESTION_MS);
     const hangUp = (): unknown => peer.stream.destroy();
     stopped.addEventListener('abort', hangUp);
     try {

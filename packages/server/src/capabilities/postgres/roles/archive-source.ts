@@ -60,7 +60,7 @@ export function snapshotReceivers(
       // A member that has just started needs some time before it answers.
       for (let heardMs = performance.now(); isWanted() && performance.now() - heardMs < SLOW_DISK_MS; )
         try {
-          const answer = await peers.ask<PositionAnswer>(member, { kind: 'position', source }, SLOW_DISK_MS);
+          const answer = await peers.ask(member, { kind: 'position', source }, SLOW_DISK_MS);
           if (answer !== 'fetching') return answer ?? undefined;
           heardMs = performance.now();
         } catch (error) {

@@ -9,8 +9,8 @@ import type { BuildFacts } from '../server/builds.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import type { StartupRequest } from '../wire/messages.ts';
-import type { ArchiveRequest } from './archive-source.ts';
-import type { UpgradeQuestion } from './upgrade-terms.ts';
+import type { ArchiveRequest, ArchiveRound, PositionAnswer } from './archive-source.ts';
+import type { UpgradeAnswers, UpgradeQuestion } from './upgrade-terms.ts';
 
 /** The number is the version of the requests. A member that has not heard of a removal yet has another group (PG16). */
 const streamNameOf = (group: string): string => `${group}/1`;
@@ -24,10 +24,10 @@ export interface SqlSessionRequest {
 
 export type PostgresPeerRequest =
   | { readonly kind: 'report' }
-  /** Answered by a PositionAnswer. From cluster version 10 on, the member first fetches what it lacks from `source`. */
+  /** From cluster version 10 on, the member first fetches what it lacks from `source`. */
   | { readonly kind: 'position'; readonly source?: MemberId | undefined }
   | ArchiveRequest
-  /** A witness asks. The answer is a BaseCopy, and its file follows. */
+  /** A witness asks. The copy's file follows the answer. */
   | { readonly kind: 'base' }
   /** From cluster version 10 on. */
   | ({ readonly kind: 'upgrade' } & UpgradeQuestion)
@@ -37,6 +37,21 @@ export type PostgresPeerRequest =
   | { readonly kind: 'rewind'; readonly reign: number }
   /** After the answer, the stream carries the session. */
   | SqlSessionRequest;
+
+interface PeerAnswers {
+  report: PostgresReport;
+  position: PositionAnswer;
+  archive: ArchiveRound | null;
+  base: BaseCopy;
+  cancel: null;
+  handOver: boolean;
+  rewind: null;
+  session: null;
+}
+
+export type PeerAnswer<Request extends PostgresPeerRequest> = Request extends UpgradeQuestion
+  ? UpgradeAnswers[Request['about']]
+  : PeerAnswers[Exclude<Request['kind'], 'upgrade'>];
 
 export const ROLES = [
   'waiting',
@@ -91,13 +106,13 @@ export class PostgresPeers {
   }
 
   /** The caller closes the stream. */
-  async open<Answer>(
+  async open<Request extends PostgresPeerRequest>(
     member: MemberId,
-    request: PostgresPeerRequest,
+    request: Request,
     timeoutMs: number,
-  ): Promise<[Answer, MessageStream]> {
+  ): Promise<[PeerAnswer<Request>, MessageStream]> {
     const opening = this.streams.open(member, streamNameOf(this.group ?? GROUP_NAME));
-    const answering = opening.then(async (socket): Promise<[Answer, MessageStream]> => {
+    const answering = opening.then(async (socket): Promise<[PeerAnswer<Request>, MessageStream]> => {
       const peer = new MessageStream(socket);
       peer.sendJson(request);
       return [await peer.nextJson(), peer];
@@ -118,15 +133,19 @@ export class PostgresPeers {
     }
   }
 
-  async ask<Answer>(member: MemberId, request: PostgresPeerRequest, timeoutMs: number): Promise<Answer> {
-    const [answer, peer] = await this.open<Answer>(member, request, timeoutMs);
+  async ask<Request extends PostgresPeerRequest>(
+    member: MemberId,
+    request: Request,
+    timeoutMs: number,
+  ): Promise<PeerAnswer<Request>> {
+    const [answer, peer] = await this.open(member, request, timeoutMs);
     peer.stream.destroy();
     return answer;
   }
 
   /** Undefined: no answer in time. */
   report(member: MemberId, timeoutMs: number): Promise<PostgresReport | undefined> {
-    return this.ask<PostgresReport>(member, { kind: 'report' }, timeoutMs).catch(() => undefined);
+    return this.ask(member, { kind: 'report' }, timeoutMs).catch(() => undefined);
   }
 
   /** The members whose report passes a test, in the given order. */

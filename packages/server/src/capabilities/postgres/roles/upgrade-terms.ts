@@ -1,5 +1,7 @@
 /** What the roles, the members and the command know of a major upgrade. Its code is in `upgrade`, and is loaded only for one. */
+
 import type { MemberId } from '@synod/consensus';
+import type { WalLogState } from '../log/log-state.ts';
 import type { DatabaseNeeds } from '../server/builds.ts';
 
 export interface RunningUpgrade {
@@ -50,3 +52,19 @@ export type UpgradeQuestion =
       readonly names: Readonly<Record<string, string>>;
     }
   | { readonly about: 'progress' | 'cancel'; readonly id: string };
+
+export interface UpgradeAnswers {
+  majors: readonly number[];
+  trial: null;
+  begin: UpgradeProgress;
+  /** Null: the member has no attempt. */
+  progress: UpgradeProgress | null;
+  cancel: UpgradeProgress | null;
+}
+
+/** The log's state is read from a quorum, after the progress. */
+export interface UpgradeView extends Pick<WalLogState, 'reign' | 'phase' | 'seedBytes'> {
+  readonly major: number;
+  /** Null: its member does not answer, or has restarted. */
+  readonly progress: UpgradeProgress | null;
+}

@@ -10,7 +10,6 @@ import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
 import { newBaseName } from '../log/archive-image.ts';
 import { isRebaseDue } from '../log/archive-trimming.ts';
-import type { BaseCopy } from '../log/log-state.ts';
 import { catchUp } from '../replication/reign.ts';
 import { verifyBaseCopy, writeBaseCopy } from '../server/base-copy.ts';
 import {
@@ -112,7 +111,7 @@ export class Witness {
 
   private async fetchBaseCopy(member: MemberId, spareWalBytes: number | undefined): Promise<void> {
     const { archive, peers, replica, log, stopped } = this.parts;
-    const [base, peer] = await peers.open<BaseCopy>(member, { kind: 'base' }, QUESTION_MS);
+    const [base, peer] = await peers.open(member, { kind: 'base' }, QUESTION_MS);
     const name = newBaseName();
     const path = archive.files.pathOf(name);
     const unpin = archive.pin();

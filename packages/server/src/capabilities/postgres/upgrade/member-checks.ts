@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MemberId } from '@synod/consensus';
 import { databaseOf } from '../log/log-state.ts';
-import type { PostgresPeerRequest, PostgresReport } from '../roles/peers.ts';
+import type { PeerAnswer, PostgresPeerRequest, PostgresReport } from '../roles/peers.ts';
 import type { RoleParts } from '../roles/role-parts.ts';
 import type { Supervisor } from '../roles/supervisor.ts';
 import type { DatabaseSurvey, UpgradeNeeds } from '../roles/upgrade-terms.ts';
@@ -18,11 +18,11 @@ import { Workbench } from './workbench.ts';
 export interface UpgradeRouter {
   readonly supervisor: Supervisor;
   /** Also answers for this member. */
-  ask(
+  ask<Asked extends Extract<PostgresPeerRequest, { kind: 'report' | 'upgrade' }>>(
     member: MemberId,
-    question: Extract<PostgresPeerRequest, { kind: 'report' | 'upgrade' }>,
+    question: Asked,
     timeoutMs: number,
-  ): Promise<unknown>;
+  ): Promise<PeerAnswer<Asked>>;
 }
 
 const OLD_TOOLS = ['pg_ctl', 'pg_controldata', 'pg_resetwal'];
@@ -46,15 +46,15 @@ export function meetMembers(
   const { voters, learners } = router.supervisor.parts.replica.status().membership;
   const members = [...voters, ...learners].map((id) => ({ id, name: names[id] ?? id }));
   return forAll(members, async ({ id, name }) => {
-    const report = (await router.ask(id, { kind: 'report' }, STALL_MS).catch(() => {
+    const report = await router.ask(id, { kind: 'report' }, STALL_MS).catch(() => {
       throw new Error('it does not answer. Start it, or remove it from the cluster');
-    })) as PostgresReport;
+    });
     if (report.role === 'witness') return { id, name, report, majors: undefined };
     if (report.problem !== undefined || (report.role !== 'standby' && report.role !== 'primary'))
       throw new Error(
         `${report.problem ?? `its PostgreSQL is ${report.role}`}. Wait until "synod health" passes`,
       );
-    const majors = (await router.ask(id, { kind: 'upgrade', about: 'majors' }, STALL_MS)) as number[];
+    const majors = await router.ask(id, { kind: 'upgrade', about: 'majors' }, STALL_MS);
     return { id, name, report, majors };
   });
 }

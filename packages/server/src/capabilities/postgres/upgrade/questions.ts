@@ -1,12 +1,14 @@
 /** What the command and the members ask about an upgrade. The attempt lives at the primary, so it outlasts any connection. */
 import { type MemberId, unreachable } from '@synod/consensus';
-import { databaseOf, type WalLogState } from '../log/log-state.ts';
+import { databaseOf } from '../log/log-state.ts';
 import { catchUp } from '../replication/reign.ts';
 import type {
   RunningUpgrade,
+  UpgradeAnswers,
   UpgradeOrder,
   UpgradeProgress,
   UpgradeQuestion,
+  UpgradeView,
 } from '../roles/upgrade-terms.ts';
 import { availableMajors } from '../server/programs.ts';
 import { QUESTION_MS, STALL_MS } from '../settings/limits.ts';
@@ -16,14 +18,10 @@ import { tryVersion, type UpgradeRouter } from './member-checks.ts';
 /** The cluster version from which all members know these questions, and the entries of an upgrade. */
 const UPGRADE_VERSION = 10;
 
-/** The log's state is read from a quorum, after the progress. */
-export interface UpgradeView extends Pick<WalLogState, 'reign' | 'phase' | 'seedBytes'> {
-  readonly major: number;
-  /** Null: its member does not answer, or has restarted. */
-  readonly progress: UpgradeProgress | null;
-}
-
-export async function answerAboutUpgrade(router: UpgradeRouter, question: UpgradeQuestion): Promise<unknown> {
+export async function answerAboutUpgrade(
+  router: UpgradeRouter,
+  question: UpgradeQuestion,
+): Promise<UpgradeAnswers[keyof UpgradeAnswers]> {
   const { parts, upgrade } = router.supervisor;
   switch (question.about) {
     case 'majors':
@@ -54,7 +52,7 @@ export async function beginUpgrade(
   router: UpgradeRouter,
   order: UpgradeOrder,
   names: ReadonlyMap<MemberId, string>,
-): Promise<unknown> {
+): Promise<UpgradeProgress> {
   const { archive, changes, clusterVersion, self } = router.supervisor.parts;
   if (clusterVersion() < UPGRADE_VERSION)
     throw new Error(`this needs cluster version ${UPGRADE_VERSION}. Upgrade Synod on all members first`);
@@ -78,7 +76,7 @@ export async function viewUpgrade(
   const progress = mayKnow
     ? await router.ask(member, { kind: 'upgrade', about, id }, QUESTION_MS).catch(() => null)
     : null;
-  const copy = structuredClone(progress) as UpgradeProgress | null;
+  const copy = structuredClone(progress);
   if (!(await catchUp(replica))) throw new Error('this member reaches no quorum');
   const { reign, phase, seedBytes } = archive.state;
   return { reign, phase, seedBytes, major: databaseOf(archive.state).major, progress: copy };
