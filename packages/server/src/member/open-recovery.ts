@@ -95,6 +95,8 @@ function obstacleOf({ identity, machine, awaitsState }: RecoveringMember): strin
   const remedy = 'Take another member, or restore a backup.';
   const member = machine.directory.member(identity.memberId);
   if (awaitsState) return `its state was set aside and is still to come from the others. ${remedy}`;
+  if (machine.directory.standing(identity.memberId) === 'leaving')
+    return `it was being removed from the cluster. ${remedy} Or start it without the flag, and run synod recover.`;
   if (member === undefined) return `it was removed from the cluster, or has never got its state. ${remedy}`;
   return member.isLearner
     ? `it is a learner. ${remedy} Or start it without the flag, and run synod recover.`
