@@ -46,8 +46,9 @@ export const UNDO_IN_NAMESPACE = question<PassedCall, PassedAnswer[]>('undo', 15
 
 export function serveUndo(host: BasicHost, stopped: AbortSignal): void {
   host.calls.serveAll(UNDO_CALLS, async (call) => (await import('./undo-calls.ts')).answerUndo(host, call));
+  const marked = () => host.tasks.track('note the time of the latest revision', () => mark(host));
   const timer = setTimeout(
-    () => void mark(host).then(() => stopped.aborted || timer.refresh()),
+    () => void marked().then(() => stopped.aborted || timer.refresh()),
     MARK_INTERVAL_MS,
   ).unref();
   stopped.addEventListener('abort', () => clearTimeout(timer));

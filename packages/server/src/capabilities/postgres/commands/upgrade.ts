@@ -1,6 +1,6 @@
 /** `synod postgres upgrade`: has the primary upgrade the database, and follows that through whichever member answers. */
 
-import { sleep } from '@synod/runtime/time/waiting.ts';
+import { pollUntil, sleep } from '@synod/runtime/time/waiting.ts';
 import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import type { OperatorAnswer, OperatorRequest } from '../proxy/operator-requests.ts';
 import type { UpgradeProgress, UpgradeView } from '../roles/upgrade-terms.ts';
@@ -79,7 +79,8 @@ async function untilDecided(members: AnyMember, attempt: UpgradeProgress): Promi
 /** Does not wait for a standby that is down or has a problem. */
 async function untilServed(members: AnyMember, major: number): Promise<void> {
   console.log(`Decided: the database has PostgreSQL ${major}. The members unpack it.`);
-  for (const shown = new Set<string>(); ; await sleep(WATCH_MS)) {
+  const shown = new Set<string>();
+  const isServed = async () => {
     const { primary, members: all } = await members.insist({ kind: 'status' });
     const late = all.filter(({ role, version = '' }) =>
       role === 'primary' || role === 'standby' ? Number.parseInt(version, 10) !== major : role !== 'witness',
@@ -95,8 +96,9 @@ async function untilServed(members: AnyMember, major: number): Promise<void> {
       if (!shown.has(line)) console.log(line);
       shown.add(line);
     }
-    if (primary !== undefined && troubles.length === late.length) break;
-  }
+    return primary !== undefined && troubles.length === late.length;
+  };
+  await pollUntil(isServed, { everyMs: WATCH_MS });
   console.log(
     'The upgrade is complete. Run "synod backup create" now. Earlier backups need the old version’s programs.',
   );

@@ -4,7 +4,7 @@
  * some changes again, as it may from PostgreSQL after a crash.
  */
 
-import { sleep } from '@synod/runtime/time/waiting.ts';
+import { pollUntil, sleep } from '@synod/runtime/time/waiting.ts';
 import { type LogicalSlot, neededBySlots } from '../log/log-state.ts';
 import type { CommitProbe, Sighting } from '../replication/commit-probe.ts';
 import type { Reign } from '../replication/reign.ts';
@@ -59,8 +59,8 @@ export class SlotRecorder {
   /** Resolves when the log has the slots as they are now, or when the primary has closed. */
   record(): Promise<void> {
     const recording: Promise<void> = Promise.resolve(this.recording).then(async () => {
-      while (!this.isClosed && this.parts.clusterVersion() >= SLOTS_VERSION && !(await this.attempt()))
-        await sleep(RETRY_FIRST_MS);
+      const isDone = () => this.isClosed || this.parts.clusterVersion() < SLOTS_VERSION || this.attempt();
+      await pollUntil(isDone, { everyMs: RETRY_FIRST_MS });
       this.dueAtMs = performance.now() + SLOT_RECORD_MS;
       if (this.recording === recording) this.recording = undefined;
       if (this.awaited === recording) this.awaited = undefined;
@@ -104,19 +104,19 @@ export class SlotRecorder {
   }
 
   /** A slot moves on after it is read. So the tap's slot must hold its rows of the catalogue first. */
-  private async readSlots(): Promise<LogicalSlot[]> {
+  private readSlots(): Promise<LogicalSlot[]> {
     const { archive, holds } = this.parts;
     const { probe, server } = this.primary;
-    for (;;) {
+    const read = async () => {
       const { slots, heldTransactionId, nextTransactionId: next } = await probe.measure();
       const list = slots.flatMap((slot) => readSlot(server.directory.data, slot, next) ?? []);
       const needed = neededBySlots({ slots: { number: 0, list } }, 'transactionId');
       const held = heldTransactionId === null ? Number.POSITIVE_INFINITY : withEpoch(heldTransactionId, next);
       this.check();
       holds.holdForSlots(Math.min(needed, neededBySlots(archive.state, 'transactionId')));
-      if (held <= needed) return list;
-      await sleep(POLL_MS);
-    }
+      return held <= needed && list;
+    };
+    return pollUntil(read, { everyMs: POLL_MS });
   }
 
   private async until(holds: () => boolean): Promise<void> {
