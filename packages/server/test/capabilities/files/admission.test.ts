@@ -2,8 +2,10 @@
 import assert from 'node:assert/strict';
 import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import { until } from '@synod/network/test/until.ts';
 import { SYSTEM_CLOCK } from '@synod/network/timers/timer-clock.ts';
+import { NODE_RUNTIME } from '@synod/runtime/time/runtime.ts';
 import { Admission } from '../../../src/base/admission/admission.ts';
 import {
   BUILDS_A_LANE_MAX,
@@ -44,7 +46,8 @@ async function doors(context: TestContext) {
     },
   };
   const member = { account: async () => ({ kind: 'open' }), counted() {} };
-  const open = openDoors({ files, member, admission, log: console } as never, {
+  const tasks = new Tasks(NODE_RUNTIME, console);
+  const open = openDoors({ files, member, admission, log: console, tasks } as never, {
     ...SETTINGS,
     tls: undefined,
     isAudited: false,
