@@ -57,7 +57,8 @@ clearInterval(progress);
 const isKilled = (mutant: Mutant): boolean => verdicts.get(mutant) === 'killed';
 const isListed = (mutant: Mutant): boolean => harmless.has(keyOf(mutant));
 const unexplained = chosen.filter((mutant) => !isKilled(mutant) && !isListed(mutant));
-const outdated = harmless.difference(new Set(chosen.filter((mutant) => !isKilled(mutant)).map(keyOf)));
+const surviving = new Set(chosen.filter((mutant) => !isKilled(mutant)).map(keyOf));
+const outdated = [...harmless].filter((key) => !surviving.has(key));
 for (const [file, mutants] of Map.groupBy(unexplained, ({ file }) => file)) {
   console.log(`\n# ${file}`);
   for (const mutant of mutants)
@@ -67,13 +68,13 @@ if (unexplained.length > 0)
   console.log(
     `\nTest the behaviour that each breaks, delete needless code, or give the reason in ${relative('.', LISTS)}.`,
   );
-if (outdated.size > 0)
+if (outdated.length > 0)
   console.log(
-    `\nThese are gone or killed. Remove them from ${relative('.', LISTS)}:\n  ${[...outdated].join('\n  ')}`,
+    `\nThese are gone or killed. Remove them from ${relative('.', LISTS)}:\n  ${outdated.join('\n  ')}`,
   );
 const byFolder = [...Map.groupBy(chosen, ({ file }) => dirname(file)), ['all', chosen] as const];
 console.table(Object.fromEntries(byFolder.map(([folder, mutants]) => [folder, countsOf(mutants)])));
-process.exitCode = unexplained.length + outdated.size > 0 ? 1 : 0;
+process.exitCode = unexplained.length + outdated.length > 0 ? 1 : 0;
 
 function countsOf(mutants: readonly Mutant[]): Record<string, number> {
   const survivors = mutants.filter((mutant) => !isKilled(mutant));

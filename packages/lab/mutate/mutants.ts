@@ -87,7 +87,7 @@ export function instrument(file: string, source: string, mutants: Mutant[]): str
 function declaredName(node: ESTree.Node, scope: string): string | undefined {
   if (node.type === 'FunctionDeclaration') return node.id?.name;
   const isMember = node.type === 'MethodDefinition' || node.type === 'PropertyDefinition';
-  if (isMember && 'name' in node.key) return node.key.name;
+  if (isMember && node.key.type === 'Identifier') return node.key.name;
   if (node.type === 'VariableDeclarator' && scope === '' && 'name' in node.id) return node.id.name;
   return undefined;
 }
