@@ -9,7 +9,7 @@ protocol: raft
 # Any of postgres, queues, files and zookeeper. Keys, Consul and the dashboard are always on.
 capabilities: []
 
-# Flags of `synod start` for every member, such as `quota-backend-bytes: 8589934592`.
+# Flags of `synod start` for every member, such as `quota-backend-bytes: 8GiB`.
 settings: {}
 
 image:

@@ -19,6 +19,11 @@ labels:
   {{- range slice . 2 }}{{ with . }}{{ toYaml . | nindent 2 }}{{ end }}{{ end }}
 {{- end }}
 
+{{/* Kubernetes writes 50GiB as 50Gi. */}}
+{{- define "synod.storageSize" -}}
+{{- regexReplaceAll "[ \u00a0]|B$" .Values.storage.size "" -}}
+{{- end }}
+
 {{/* Helm reads every number as a float, and would print 8589934592 with an exponent. */}}
 {{- define "synod.text" -}}
 {{- if kindIs "string" . }}{{ . }}{{ else }}{{ toJson . }}{{ end -}}
@@ -59,7 +64,7 @@ root-password-file: /etc/synod/secret/root-password
 {{- end }}
 {{- with .Values.backups }}{{ if .target }}
 backup-target: {{ quote .target }}
-backup-interval: {{ .interval }}
+backup-interval: {{ quote .interval }}
 {{- with .keep }}
 backup-keep: {{ quote . }}
 {{- end }}

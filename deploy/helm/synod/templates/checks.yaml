@@ -40,7 +40,7 @@
 {{- end }}
 {{- with $running }}
 {{- $was := .metadata.annotations | default dict }}
-{{- $storage := print $.Values.storage.size " " $.Values.storage.className | trim }}
+{{- $storage := print (include "synod.storageSize" $) " " $.Values.storage.className | trim }}
 {{- if ne (get $was "synod/storage" | default $storage) $storage }}
 {{- fail (printf "storage was %q, and Kubernetes cannot change it in a StatefulSet. Run `kubectl delete statefulset %s --cascade=orphan`, which keeps the pods, and upgrade again. See \"Grow the volumes\" in docs/operate/kubernetes.md." (get $was "synod/storage") $name) }}
 {{- end }}

@@ -17,7 +17,7 @@ kind: StatefulSet
 metadata:
   {{- include "synod.metadata" (list . "") | nindent 2 }}
   annotations:
-    synod/storage: {{ print .Values.storage.size " " .Values.storage.className | trim }}
+    synod/storage: {{ print (include "synod.storageSize" .) " " .Values.storage.className | trim }}
 spec:
   serviceName: {{ $name }}-peers
   # The members read this number from the API server, so a change restarts no pod.
@@ -159,4 +159,4 @@ spec:
         {{- end }}
         resources:
           requests:
-            storage: {{ .Values.storage.size }}
+            storage: {{ include "synod.storageSize" . }}

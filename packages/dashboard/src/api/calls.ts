@@ -340,7 +340,7 @@ export interface ShownBackup {
 
 export type UndoKindName = 'keys' | 'znodes' | 'files';
 type UndoEffect = 'create' | 'change' | 'delete' | 'keep';
-type UndoRequest = { path: ByteString; at: string; digest: string };
+type UndoRequest = { path: ByteString; at: string; zone?: string; digest: string };
 
 /** The change takes `now` and `total` from its preview. */
 type UndoCalls = Record<`${UndoKindName}UndoPreview`, (request: UndoRequest) => ShownUndo> &

@@ -36,9 +36,10 @@ function UndoDialog({ kind, path, digest = '', onClose }: UndoProps & { readonly
   const submit = () =>
     run(async () => {
       const request = { path: unescaped(asked.path), digest };
+      const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
       setPreview(undefined);
       if (!preview?.total)
-        return setPreview(await call(`${kind}UndoPreview`, { ...request, at: withZone(asked.at) }));
+        return setPreview(await call(`${kind}UndoPreview`, { ...request, at: asked.at, zone }));
       const { position, now, total } = preview;
       setDone(await call(`${kind}Undo`, { ...request, at: `${position}`, now, total }));
     });
@@ -112,16 +113,4 @@ function Outcome({ total, left, now }: ShownUndo) {
       {left.length > 0 && <p>Others have changed or locked the rest meanwhile, such as {left[0]}.</p>}
     </>
   );
-}
-
-/** A local time is the browser's, and the member may be in another zone. */
-function withZone(at: string): string {
-  const [isLocal, day = 'today', clock = '0:00'] =
-    /^(\d{4}-\d\d-\d\d|today|yesterday)?[t ]?(\d\d?:[\d:.]+)?$/.exec(at.trim().toLowerCase()) ?? [];
-  if (!isLocal) return at;
-  const date = day.endsWith('day') ? new Date() : new Date(`${day}T12:00`);
-  if (day === 'yesterday') date.setDate(date.getDate() - 1);
-  date.setHours(Number.parseInt(clock, 10));
-  // Sweden writes days as ISO 8601 does.
-  return `${day.endsWith('day') ? date.toLocaleDateString('sv') : day} ${clock}${/[+-]\d{4}/.exec(date.toTimeString()) ?? ''}`;
 }

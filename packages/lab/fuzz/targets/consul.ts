@@ -1,7 +1,7 @@
 /** Targets for Consul's filters, regular expressions, policies and JSON, and for Go's durations and numbers. */
 import assert from 'node:assert/strict';
-import { parseDuration } from '../../../server/src/base/go-values/durations.ts';
-import { parseWholeNumber } from '../../../server/src/base/go-values/whole-numbers.ts';
+import { parseGoDuration } from '../../../server/src/base/values/durations.ts';
+import { parseWholeNumber } from '../../../server/src/base/values/numbers.ts';
 import { parseRules } from '../../../server/src/capabilities/consul/acl/policy-rules.ts';
 import { fromJson, toJson } from '../../../server/src/capabilities/consul/calls/json.ts';
 import {
@@ -84,7 +84,7 @@ export const CONSUL_TARGETS: FuzzTargets = {
     samples: ['1h30m', '+1.5s', '.5ms10µs', '10_000', '-0x2710', '0o17', '017', '0b1'],
     words: ['_', 'ns', 'h'],
     check(input) {
-      const value = parseDuration(input.toString()) ?? parseWholeNumber(input.toString());
+      const value = parseGoDuration(input.toString()) ?? parseWholeNumber(input.toString());
       assert.ok(Number.isFinite(value ?? 0), `the value is ${value}`);
       return value;
     },

@@ -25,7 +25,7 @@ export async function commandLineProgram(): Promise<Command> {
   const program = memberProgram();
   program.helpInformation = (await import('./main-help.ts')).mainHelp;
   for (const { tools } of CAPABILITIES) (await tools?.load())?.(program);
-  return program;
+  return withWriteOut(program);
 }
 
 function memberProgram(): Command {
@@ -47,12 +47,24 @@ function memberProgram(): Command {
   return program;
 }
 
-export async function runCommandLine(argv: readonly string[]): Promise<void> {
+/** Gives each command that has `--json` the `-w json` of the client commands. */
+function withWriteOut(command: Command): Command {
+  command.commands.forEach(withWriteOut);
+  if (!command.options.some(({ long }) => long === '--json')) return command;
+  return command
+    .addOption(
+      new Option('-w, --write-out <format>', 'json is the same as --json').choices(['simple', 'json']),
+    )
+    .on('option:write-out', (format) => command.setOptionValue('json', format === 'json'));
+}
+
+export async function runCommandLine(argv: readonly string[], wantsJson = false): Promise<void> {
   process.stdout.on('error', exitIfUnread);
   const [first, ...rest] = argv.slice(2);
   const own = memberProgram();
   const isOwn = own.commands.some((command) => command.name() === first);
-  const program: Command = isOwn ? own : await commandLineProgram();
+  const program: Command = isOwn ? withWriteOut(own) : await commandLineProgram();
+  if (wantsJson) program.hook('preAction', (_, command) => void command.setOptionValue('json', true));
   if (/^(help|--help|-h)$/.test(first ?? '') && rest[0] === '--all') {
     const { fullHelp } = await import('./main-help.ts');
     return void process.stdout.write(await fullHelp(program));
@@ -237,7 +249,7 @@ function addSim(program: Command): void {
     .option('--observers <n>', 'number of observers in the world observers (default: 2 to 20)')
     .option('--seed <n>', 'run a single seed')
     .option('--seeds <first..last>', 'run these seeds (default: 1..100; to find planted bugs: 1..5000)')
-    .option('--minutes <n>', 'stop after this time')
+    .option('--minutes <duration>', 'stop after this time; a plain number is minutes')
     .option('--faults <list>', 'kinds of faults, "swarm" (chosen by each seed) or "none"', 'swarm')
     .option('--keep <list>', 'apply only these faults of the seed’s schedule, by number')
     .option('--timing <model>', 'synchronous, partial or asynchronous (default: chosen by the seed)')

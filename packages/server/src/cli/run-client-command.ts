@@ -43,8 +43,9 @@ export async function runClientProcess(argv: readonly string[]): Promise<void> {
   if (word === undefined || table.clientWord(word) === undefined) {
     if (word !== undefined && !table.others.includes(word)) return await refuseWord(word, table);
     const { runCommandLine } = await import('./command-line.ts');
-    // Scripts written for etcdctl put global flags before any command. The other commands do not take them, so drop them.
-    return await runCommandLine([...argv.slice(0, 2), ...line.slice(first ?? 0)]);
+    // Scripts written for etcdctl put global flags before any command. The other commands take only -w json.
+    const wantsJson = /(^| )(-w ?=?|--write-out[ =])json( |$)/.test(line.slice(0, first ?? 0).join(' '));
+    return await runCommandLine([...argv.slice(0, 2), ...line.slice(first ?? 0)], wantsJson);
   }
   const terminal = processTerminal();
   const exitCode = await runClientCommand(line, process.env, terminal);
@@ -132,18 +133,16 @@ async function run(
   const command = await listed.load();
   let client: EtcdClient | undefined;
   try {
-    const { given, words, afterDashes } = readFlags(rest, {
-      ...command.flags,
-      ...GLOBAL_FLAGS,
-      ...HELP_FLAG,
-    });
+    const warn = (message: string): void => terminal.error(`Warning: ${message}\n`);
+    const flags = { ...command.flags, ...GLOBAL_FLAGS, ...HELP_FLAG };
+    const { given, words, afterDashes } = readFlags(rest, flags, warn);
     if (given.get('help') === true) {
       const { commandHelp } = await import('./client/help.ts');
       terminal.out(Buffer.from(commandHelp(name, listed.summary, command)));
       return EXIT_OK;
     }
     const fromEnvironment = readEnvironment(environment, GLOBAL_FLAGS, new Set(given.keys()));
-    for (const warning of fromEnvironment.warnings) terminal.error(`Warning: ${warning}\n`);
+    for (const warning of fromEnvironment.warnings) warn(warning);
     if (fromEnvironment.conflict !== undefined)
       throw new CommandFailure(
         EXIT_FAILED,

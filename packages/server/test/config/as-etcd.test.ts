@@ -170,7 +170,6 @@ describe('values from any source', () => {
     );
     for (const wrong of ['08', '1__0', '1_', '0x', '1e3', '18446744073709551616'])
       assert.match(refused(`--snapshot-count ${wrong}`).message, /must be a whole number/, wrong);
-    assert.match(refused('--quota-backend-bytes 8G').message, /a whole number, such as 8589934592$/);
     assert.equal(accepted('--grpc-keepalive-min-time 5\u03bcs').keepalive.minTimeMs, 0.005);
     assert.equal(accepted('--grpc-keepalive-min-time -5s').keepalive.minTimeMs, 0);
   });

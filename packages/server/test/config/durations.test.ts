@@ -1,10 +1,10 @@
 /** Parsing of Go’s durations, and suggestions for misspelled words. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseDuration } from '../../src/base/go-values/durations.ts';
+import { parseGoDuration } from '../../src/base/values/durations.ts';
 import { closestWord } from '../../src/member/config/closest-word.ts';
 
-test('parses durations', () => {
+test('wire protocols get only Go’s durations', () => {
   const readings: readonly (readonly [text: string, milliseconds: number | undefined])[] = [
     ['0', 0],
     ['0s', 0],
@@ -30,7 +30,7 @@ test('parses durations', () => {
     ['1s'.repeat(500), 500_000],
     ['1s'.repeat(501), undefined],
   ];
-  for (const [text, milliseconds] of readings) assert.equal(parseDuration(text), milliseconds, text);
+  for (const [text, milliseconds] of readings) assert.equal(parseGoDuration(text), milliseconds, text);
 });
 
 test('suggests the closest word', () => {

@@ -120,7 +120,6 @@ describe('zeros and limits', () => {
     assert.equal(quota('16777216'), 16_777_216);
     assert.deepEqual(warnings('--quota-backend-bytes 8589934592'), []);
     assert.match(warnings('--quota-backend-bytes 8589934593')[0]!, /exceeds the largest recommended quota/);
-    refused('--quota-backend-bytes 2GB');
   });
 
   test('addresses for metrics: none by default; https needs a certificate', () => {

@@ -10,7 +10,6 @@ import { until } from '@synod/network/test/until.ts';
 import { OPCODE } from '../../src/capabilities/zookeeper/records/opcodes.ts';
 import { REQUESTS } from '../../src/capabilities/zookeeper/records/records.ts';
 import { runClientCommand } from '../../src/cli/run-client-command.ts';
-import { undoMomentOf } from '../../src/services/undo/undo-moment.ts';
 import { endpointOf } from '../backup/test-backups.ts';
 import { DoorClient } from '../capabilities/files/door-client.ts';
 import { SETTINGS as FILES, untilOutcome } from '../capabilities/files/served-doors.ts';
@@ -154,6 +153,13 @@ test('UN2 the dashboard makes the changes of its preview, and leaves what was wr
   assert.deepEqual((await page.call('keysUndo', { ...request, now, total })).left, ['e/2']);
   assert.equal(await keys('e/'), 'e/1 old e/2 raced');
   assert.equal(await page.status('keysUndoPreview', { ...request, at: 'soon' }), 400);
+  // In the first of these zones, that time has passed. In the second, it is to come.
+  const at = new Date().toISOString().slice(0, 16);
+  const problemIn = (zone: string) =>
+    page.call('keysUndoPreview', { ...request, at, zone }).then(() => '', String);
+  assert.doesNotMatch(await problemIn('Asia/Tokyo'), /future/);
+  assert.match(await problemIn('America/Lima'), /future/);
+  assert.match(await problemIn('../../etc/passwd'), /does not know the time zone/);
 });
 
 test('UN6 a znode comes back with its ACL, which also binds a visitor of the dashboard', () =>
@@ -190,22 +196,4 @@ test('UN6 a user undoes only keys that it may read and write, and a tenant reach
     'files team',
   ])
     await refused(`undo ${subject} ${flags}`, /permission denied/);
-});
-
-test('moments are read as people write them', () => {
-  const nowMs = new Date(2027, 2, 10, 15).getTime();
-  const times = {
-    '10m ago': nowMs - 600_000,
-    '1h30m': nowMs - 5_400_000,
-    '2 days ago': nowMs - 172_800_000,
-    '9:05': new Date(2027, 2, 10, 9, 5),
-    'Yesterday 18:00:30': new Date(2027, 2, 9, 18, 0, 30),
-    '2027-03-01': new Date(2027, 2, 1),
-    '2027-03-01 12:00 UTC': Date.UTC(2027, 2, 1, 12),
-    '2027-03-01T12:00:00,5+0200': Date.UTC(2027, 2, 1, 10, 0, 0, 500),
-  };
-  for (const [text, time] of Object.entries(times))
-    assert.deepEqual(undoMomentOf(text, nowMs), { timeMs: Number(time) }, text);
-  for (const text of [' ', '10 ago', '1 month ago', '-5m', '2027-02-30', '25:00', '16:00'])
-    assert.throws(() => undoMomentOf(text, nowMs), /no moment|future/, text);
 });

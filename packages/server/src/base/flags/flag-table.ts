@@ -1,6 +1,16 @@
 /** How the member and each capability declare flags of `synod start`, and read their values. */
 
-export type FlagKind = 'string' | 'urls' | 'boolean' | 'count' | 'milliseconds' | 'duration' | 'list';
+/** `milliseconds` and `seconds` are durations in which a number without a unit means these, as in etcd. */
+export type FlagKind =
+  | 'string'
+  | 'urls'
+  | 'list'
+  | 'boolean'
+  | 'count'
+  | 'size'
+  | 'duration'
+  | 'milliseconds'
+  | 'seconds';
 
 /** Who sets a flag in a managed cluster. */
 export type FlagScope =
@@ -22,6 +32,10 @@ export interface WorkingFlag {
   readonly mustMatch?: true | 'unless-witness';
   /** Other values are paths. Members have different working directories, so a setting must be an absolute one. */
   readonly isPathUnless?: RegExp;
+  /** Values of a size or duration that its reader takes as they are, in every release. */
+  readonly ownForms?: RegExp;
+  /** Finds the durations inside a text or list. */
+  readonly durationsAt?: RegExp;
   readonly help: string;
   /** The allowed values; undefined: any. */
   readonly choices?: readonly string[];

@@ -3,8 +3,8 @@
 import { isIP } from 'node:net';
 import { hostOf, socketPathOf } from '@synod/network/sockets/socket-url.ts';
 import { readUrl } from '@synod/runtime/addresses/urls.ts';
-import { parseDuration } from '../go-values/durations.ts';
-import { parseWholeNumber } from '../go-values/whole-numbers.ts';
+import { DURATION_FORM, parseDuration } from '../values/durations.ts';
+import { parseWholeNumber } from '../values/numbers.ts';
 import { refuse } from './config-problem.ts';
 import type { GivenValue } from './flag-table.ts';
 
@@ -31,17 +31,14 @@ export function countOf(
 
 /** A whole number, possibly negative. */
 export function wholeNumberOf({ text, origin }: GivenValue): number {
-  const value = parseWholeNumber(text.trim());
-  if (value !== undefined) return value;
-  const bytes = bytesOfSize(text);
-  invalid({ text, origin }, `it must be a whole number${bytes === undefined ? '' : `, such as ${bytes}`}`);
+  return parseWholeNumber(text.trim()) ?? invalid({ text, origin }, 'it must be a whole number');
 }
 
 /** As in etcd, a negative duration counts as 0. */
 export function durationMsOf({ text, origin }: GivenValue): number {
   const trimmed = text.trim();
   const value = parseDuration(trimmed.replace(/^-/, ''));
-  if (value === undefined) invalid({ text, origin }, 'it must be a duration such as 300ms, 5s or 1h30m');
+  if (value === undefined) invalid({ text, origin }, `it must be ${DURATION_FORM}`);
   return trimmed.startsWith('-') ? 0 : value;
 }
 
@@ -88,14 +85,6 @@ export function optionalUrlsOf(given: GivenValue): string[] {
 /** @throws ConfigFailure */
 export function invalid({ text, origin }: GivenValue, expected: string): never {
   refuse(`invalid value ${JSON.stringify(text)} for ${origin}: ${expected}`);
-}
-
-/** The bytes of a size such as `8G` or `100MiB`; undefined if the text is not one. */
-export function bytesOfSize(text: string): number | undefined {
-  const [, count, unit] = /^(\d+(?:\.\d+)?) ?([kmgt])(?:i?b)?$/i.exec(text.trim()) ?? [];
-  return unit === undefined
-    ? undefined
-    : Math.floor(Number(count) * 1024 ** ('kmgt'.indexOf(unit.toLowerCase()) + 1));
 }
 
 const SECRET_VARIABLE = /PASSWORD$|SECRET/;

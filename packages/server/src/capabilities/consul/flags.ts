@@ -28,7 +28,7 @@ export const CONSUL_FLAGS = {
     help: 'keep the keys of Consul’s clients below this prefix; empty: all protocols share all keys',
   }),
   'consul-kv-max-value-size': flag({
-    kind: 'count',
+    kind: 'size',
     default: '524288',
     scope: 'cluster',
     help: 'maximum size in bytes of a value or a transaction of Consul’s clients; above --max-request-bytes, raise that too',

@@ -37,7 +37,7 @@ export const FILE_FLAGS = {
     help: 'serve files to other machines although the cluster has no access keys or authentication',
   }),
   'files-reserve-bytes': flag({
-    kind: 'count',
+    kind: 'size',
     default: '1073741824',
     scope: 'cluster',
     help: 'room that files leave free on the disk, if it is more than --min-free-bytes',

@@ -46,7 +46,7 @@ export const POSTGRES_FLAGS = {
     help: 'system user for PostgreSQL if the member runs as root',
   }),
   'postgres-min-free-bytes': flag({
-    kind: 'count',
+    kind: 'size',
     default: '0',
     scope: 'cluster',
     help: 'with less free disk space, PostgreSQL becomes read-only even above --min-free-bytes',

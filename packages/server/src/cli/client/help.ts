@@ -55,13 +55,13 @@ function placeholder({ kind, choices }: Flag): string {
     const text = ` ${choices.join('|')}`;
     return text.length > PLACEHOLDER_LENGTH_MAX ? ' <word>' : text;
   }
-  return { boolean: '', text: ' <text>', number: ' <n>', duration: ' <duration>' }[kind];
+  return kind === 'boolean' ? '' : ` <${kind === 'number' ? 'n' : kind}>`;
 }
 
 function note(flag: Flag): string {
   const choices =
     flag.choices === undefined || placeholder(flag) !== ' <word>' ? '' : `: ${flag.choices.join(', ')}`;
-  if (flag.default === '' || flag.default === false || flag.default === 0) return choices;
+  if (!flag.default) return choices;
   const text = flag.kind === 'duration' ? goDuration(flag.default as number) : String(flag.default);
   return `${choices} (default ${text})`;
 }

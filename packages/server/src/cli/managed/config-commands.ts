@@ -36,17 +36,25 @@ export const configSet = clientCommand({
   description: `A setting has the name of a flag of \`synod start\`. ${RESTARTS}`,
   flags: {},
   examples: [
-    'synod config set quota-backend-bytes 8589934592',
+    'synod config set quota-backend-bytes 8GiB',
     'synod config set backup-target=/mnt/backups backup-interval=6h',
   ],
-  run(context) {
-    const { words } = context;
+  async run(context) {
+    const { words, terminal } = context;
     const settings = words.length === 2 && !words[0]!.includes('=') ? [words.join('=')] : words;
     if (settings.length === 0 || !settings.every((pair) => pair.includes('=')))
       throw badArguments('this command needs a name and a value, or several NAME=VALUE');
     const pairs = settings.map((pair) => pair.split(/=(.*)/s));
-    const input = { names: pairs.map(([name = '']) => name), values: pairs.map(([, value = '']) => value) };
-    return changeCluster(context, 'set', input, 'The setting is changed');
+    const { CAPABILITIES } = await import('../../capabilities/list.ts');
+    const { storedSpelling } = await import('../../member/managed/cluster-settings.ts');
+    // The member that answers may be of an earlier release.
+    const values = pairs.map(([name = '', text = '']) =>
+      storedSpelling(CAPABILITIES, name, text, (message) =>
+        terminal.error(`Warning: ${name}: ${message}.\n`),
+      ),
+    );
+    const input = { names: pairs.map(([name = '']) => name), values };
+    return await changeCluster(context, 'set', input, 'The setting is changed');
   },
 });
 

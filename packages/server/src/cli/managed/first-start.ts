@@ -124,8 +124,9 @@ export function settingsOf({ options, flags, isOfSet }: ManagedLine, base: Clust
   const ofFlags = isOfSet ? [] : [...flags].map(([name, { text }]) => [name, text] as const);
   const given = [...Object.entries(options), ...ofFlags];
   const names = settingNames(CAPABILITIES);
-  const shared = given.filter(([name]) => names.includes(name));
-  for (const [name, text] of shared) checkSetting(CAPABILITIES, name, text);
+  const shared = given
+    .filter(([name]) => names.includes(name))
+    .map(([name, text]) => [name, checkSetting(CAPABILITIES, name, text)]);
   return switched(
     CAPABILITIES,
     { ...base, ...Object.fromEntries(shared) },

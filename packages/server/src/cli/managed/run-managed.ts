@@ -17,6 +17,7 @@ import {
   DASHBOARD_OFFSET,
   equipMachine,
   hostAndPort,
+  isAsSet,
   isLoopbackHost,
   managedConfig,
   peerUrlOf,
@@ -122,7 +123,9 @@ function noteFlags(
   warn: (message: string) => void,
 ): void {
   const flags = [...withoutTakenBack(flagsWith(line.sources.capabilities), line.flags)]
-    .filter(([name, { text }]) => !NOT_FOR_UNITS.test(name) && record.setup.settings[name] !== text)
+    .filter(
+      ([name, { text }]) => !NOT_FOR_UNITS.test(name) && !isAsSet(line, record.setup.settings, name, text),
+    )
     .map(([name, { text }]) => `--${name}=${text}`);
   noteStart(directory, { command: 'join', flags }, warn);
 }
@@ -141,7 +144,7 @@ export async function prepareMachine(
   if (namespacePortOffset !== undefined)
     home.record = { ...home.record, namespacePortOffset: namespacePortOffset || '0' };
   const config = managedConfig(home, settings, line, warn);
-  for (const { problem, remedy } of conflictsOf(line.flags, settings)) warn(`${problem} ${remedy}`);
+  for (const { problem, remedy } of conflictsOf(line, settings)) warn(`${problem} ${remedy}`);
   const equipping = equipMachine(CAPABILITIES, config);
   if (home.record.isFounding && home.record.restoredFrom === undefined) await equipping;
   // A member with data serves what it can. The capability reports what it lacks, and picks it up later.

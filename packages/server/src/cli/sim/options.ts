@@ -16,6 +16,7 @@ import {
   WORLDS,
   type WorldName,
 } from '@synod/simulator';
+import { parseDuration } from '../../base/values/durations.ts';
 import { closestWord } from '../../member/config/closest-word.ts';
 
 /** The options as they stand on the command line. */
@@ -265,9 +266,11 @@ export function traceOf({
 }
 
 function spanOf(text: string): { fromMs: number; untilMs: number } {
-  const span = /^(\d+(?:\.\d+)?)?\.\.(\d+(?:\.\d+)?)?$/.exec(text);
-  const [fromMs, untilMs] = [1000 * Number(span?.[1] ?? 0), 1000 * Number(span?.[2] ?? 'Infinity')];
-  if (span !== null && fromMs <= untilMs) return { fromMs, untilMs };
+  const ends = text.split('..');
+  const [fromMs = 0, untilMs = Number.POSITIVE_INFINITY] = ends.map((end) =>
+    end === '' ? undefined : (parseDuration(end, { bareMs: 1000 }) ?? Number.NaN),
+  );
+  if (ends.length === 2 && fromMs <= untilMs) return { fromMs, untilMs };
   throw new SimOptionProblem(
     `--trace-time is FROM..UNTIL in seconds with the smaller first, as in 12.5..14 or 60.., not ${text}`,
   );
@@ -279,8 +282,9 @@ function keepOf(text: string): readonly number[] {
 }
 
 function minutesOf(text: string): number {
-  const minutes = Number(text);
-  if (!(minutes > 0)) throw new SimOptionProblem(`--minutes is a number above 0, not ${text}`);
+  const minutes = Number(text) || (parseDuration(text) ?? 0) / 60_000;
+  if (!(minutes > 0))
+    throw new SimOptionProblem(`--minutes is a number above 0 or a duration such as 90s, not ${text}`);
   return minutes;
 }
 

@@ -28,6 +28,10 @@ export class CallFields {
     }
   }
 
+  has(name: string): boolean {
+    return this.fields[name] !== undefined;
+  }
+
   text(name: string): string {
     const value = this.fields[name];
     if (typeof value !== 'string') throw new PageRefusal(400, `The field ${name} must be a string.`);

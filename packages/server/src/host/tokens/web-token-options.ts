@@ -1,5 +1,5 @@
 /** Parses the value of `--auth-token`: `simple`, or `jwt` with options, in etcd's syntax. Reads no file. */
-import { parseDuration } from '../../base/go-values/durations.ts';
+import { parseDuration } from '../../base/values/durations.ts';
 
 const SIGN_METHODS = [
   'RS256',

@@ -3,7 +3,8 @@
 import type { WebAccess } from '@synod/network/http1/web-access.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
-import { bytesOfSize, countOf, listOf, urlsOf } from '../../base/flags/flag-values.ts';
+import { countOf, listOf, urlsOf } from '../../base/flags/flag-values.ts';
+import { parseSize } from '../../base/values/sizes.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
 import type { WorkingFlagName } from './flags.ts';
 import type { Values } from './values.ts';
@@ -62,7 +63,7 @@ const MEMORY_BYTES_MIN = 256 * 2 ** 20;
 
 function memoryLimit({ text, origin }: GivenValue): Pick<MemberConfig, 'memoryBytesMax'> {
   if (text === '') return {};
-  const memoryBytesMax = /^\d+$/.test(text) ? Number(text) : bytesOfSize(text);
+  const memoryBytesMax = parseSize(text);
   if (memoryBytesMax === undefined || memoryBytesMax < MEMORY_BYTES_MIN)
     refuse(`${origin} must be a size of at least 256MiB, such as 2GiB (it is ${text})`);
   return { memoryBytesMax };

@@ -7,16 +7,14 @@ import { createRequire } from 'node:module';
 import { firstForeignLine, textOfFile } from '@synod/network/files/file-text.ts';
 import type * as Yaml from 'yaml';
 import { refuse } from '../../base/flags/config-problem.ts';
-import type { GivenValue } from '../../base/flags/flag-table.ts';
-import { parseWholeNumber } from '../../base/go-values/whole-numbers.ts';
+import type { FlagKind, GivenValue } from '../../base/flags/flag-table.ts';
+import { parseWholeNumber, type Warn } from '../../base/values/numbers.ts';
 import { closestKey, flagInGroup, IGNORED, isGroup } from './file-groups.ts';
 import { type FlagName, flagNamed, isBoolean, type KnownFlags, type StartFlag } from './flags.ts';
 import { closestFlag, type GivenFlags } from './given-flags.ts';
 
 /** Scalars stay text, since their meaning depends on the flag. */
 type Content = string | null | readonly Content[] | { readonly [key: string]: Content };
-
-type Warn = (message: string) => void;
 
 interface Setting {
   /** In lower case. */
@@ -48,7 +46,7 @@ export function flagsOfFile(
       // If a flag is given under its old and its current name, the current one counts.
       if (hasOlderName && values.has(name)) continue;
       const given = {
-        text: textOf(known[name], value, `${name} in ${where}`),
+        text: textOf(known[name], value, `${name} in ${where}`, warn),
         origin: `${key} in ${where}`,
         hasOlderName,
       };
@@ -176,16 +174,19 @@ function isEmpty(value: Content): boolean {
 
 /** Programs write large numbers with an exponent: `8.589934592e+09`. */
 const DECIMAL = /^[+-]?\d+(\.\d*)?(e[+-]?\d+)?$/i;
+const NUMERIC: readonly FlagKind[] = ['count', 'size', 'duration', 'milliseconds', 'seconds'];
 const YES = /^(y|yes|on)$/i;
 const NO = /^(n|no|off)$/i;
 
-function textOf(flag: StartFlag, value: Content, origin: string): string {
+function textOf(flag: StartFlag, value: Content, origin: string, warn: Warn): string {
   if (Array.isArray(value)) return value.filter((one) => !isEmpty(one)).join(',');
   if (typeof value !== 'string') refuse(`${origin} must be a single value or a list`);
   if (isBoolean(flag)) return YES.test(value) ? 'true' : NO.test(value) ? 'false' : value;
-  if (flag.status !== 'works' || !['count', 'milliseconds', 'duration'].includes(flag.kind)) return value;
-  // A bare number is nanoseconds.
-  const unit = flag.kind === 'duration' ? 'ns' : '';
+  if (flag.status !== 'works' || flag.ownForms !== undefined || !NUMERIC.includes(flag.kind)) return value;
   const whole = parseWholeNumber(value) ?? (DECIMAL.test(value) ? Number(value) : Number.NaN);
-  return Number.isSafeInteger(whole) ? `${whole}${unit}` : value;
+  if (!Number.isSafeInteger(whole)) return value;
+  if (flag.kind !== 'duration') return `${whole}`;
+  if (whole > 0 && whole < 1e6)
+    warn(`${origin}: ${value} has no unit. Write ${whole}ns, as it is read here and by etcd, or ${whole}s`);
+  return `${whole}ns`;
 }

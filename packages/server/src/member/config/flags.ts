@@ -1,6 +1,8 @@
 /** The member's own flags of `synod start`, with their defaults and help. Each capability has further flags. */
 
 import { type FlagScope, flag, type WorkingFlag } from '../../base/flags/flag-table.ts';
+import { plainText } from '../../base/flags/plain-spelling.ts';
+import type { Warn } from '../../base/values/numbers.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { FLAGS_OF_DISCOVERY } from './flags-of-discovery.ts';
 import { FLAGS_OF_TLS } from './flags-of-tls.ts';
@@ -108,7 +110,7 @@ export const FLAGS = {
     help: 'time in which the schedule reads all data of its backups again; 0: it verifies nothing',
   }),
   'backup-warning-age': flag({
-    kind: 'string',
+    kind: 'duration',
     scope: 'cluster',
     help: 'age at which the last backup is overdue; empty: two intervals, or 168h without a schedule; 0: never',
   }),
@@ -235,14 +237,14 @@ export const FLAGS = {
     help: 'number of applied entries after which the log is trimmed',
   }),
   'quota-backend-bytes': flag({
-    kind: 'count',
+    kind: 'size',
     default: '0',
     scope: 'cluster',
     mustMatch: true,
     help: 'refuse writes when the store has this many bytes (0: 2 GiB; negative: no quota)',
   }),
   'min-free-bytes': flag({
-    kind: 'count',
+    kind: 'size',
     default: '-1',
     scope: 'cluster',
     help: 'refuse bulk writes when a disk has less free space (negative: a fifth of the disk, at most 1 GiB)',
@@ -256,7 +258,8 @@ export const FLAGS = {
     help: 'whether automatic compaction goes by time or by revisions',
   }),
   'auto-compaction-retention': flag({
-    kind: 'string',
+    kind: 'duration',
+    ownForms: /^\+?\d+$/,
     default: '0',
     scope: 'cluster',
     mustMatch: true,
@@ -270,7 +273,7 @@ export const FLAGS = {
     help: 'maximum number of operations in a transaction',
   }),
   'max-request-bytes': flag({
-    kind: 'count',
+    kind: 'size',
     default: '1572864',
     scope: 'cluster',
     mustMatch: 'unless-witness',
@@ -295,7 +298,8 @@ export const FLAGS = {
     help: 'maximum number of client connections per address, and at most half of all (0: no limit)',
   }),
   'memory-limit': flag({
-    kind: 'string',
+    kind: 'size',
+    ownForms: /^\d+([KMGT]iB)?$/,
     scope: 'cluster',
     help: "memory of the member with its workers, such as 2GiB (default: the container's or the machine's)",
   }),
@@ -337,12 +341,13 @@ export const FLAGS = {
   }),
   'auth-token': flag({
     kind: 'string',
+    durationsAt: /(?<=,ttl=)[^,]+/g,
     default: 'simple',
     scope: 'cluster',
     help: 'simple, or jwt with its options: jwt,pub-key=FILE,priv-key=FILE,sign-method=RS256,ttl=5m',
   }),
   'auth-token-ttl': flag({
-    kind: 'count',
+    kind: 'seconds',
     default: '300',
     scope: 'cluster',
     help: 'simple tokens expire when not used for this many seconds',
@@ -446,7 +451,8 @@ export const FLAGS = {
     help: 'log writes that take longer than this to answer',
   }),
   'upgrade-trial': flag({
-    kind: 'string',
+    kind: 'duration',
+    ownForms: /^(never|\d+d)$/,
     default: '7d',
     scope: 'cluster',
     mustMatch: true,
@@ -526,6 +532,17 @@ export function flagNamed(known: KnownFlags, name: string): FlagName | undefined
 export function scopeOf(known: KnownFlags, name: string): FlagScope | undefined {
   const found: StartFlag | undefined = known[name as FlagName];
   return found?.status === 'works' ? found.scope : undefined;
+}
+
+/** The plain spelling of a value. A text that has none stays as it is, for its reader to refuse. */
+export function plainSpelling(
+  known: Readonly<Record<string, StartFlag>>,
+  name: string,
+  text: string,
+  warn?: Warn,
+): string {
+  const found = known[name];
+  return (found?.status === 'works' ? plainText(found, text, warn) : undefined) ?? text;
 }
 
 export function isBoolean(flag: StartFlag): boolean {

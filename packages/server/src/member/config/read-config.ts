@@ -13,7 +13,7 @@ import {
   wholeNumberOf,
 } from '../../base/flags/flag-values.ts';
 import { passphrasesIn } from '../../base/flags/passphrase-file.ts';
-import { parseDurationOrDays } from '../../base/go-values/durations.ts';
+import { parseDuration } from '../../base/values/durations.ts';
 import type { Capability, ConfigureContext } from '../../host/contract/capability.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
 import { authConfig } from './auth-flags.ts';
@@ -22,7 +22,14 @@ import { clientLimits, gatewayAccess, webAccess } from './client-access-flags.ts
 import { type ConfigSources, type GivenConfig, givenConfig } from './config-sources.ts';
 import { discoveryService } from './discovery-service.ts';
 import { featureGatesOf } from './feature-gates.ts';
-import { FLAGS, flagsWith, type KnownFlags, type StartFlag, type WorkingFlagName } from './flags.ts';
+import {
+  FLAGS,
+  flagsWith,
+  type KnownFlags,
+  plainSpelling,
+  type StartFlag,
+  type WorkingFlagName,
+} from './flags.ts';
 import { type Founding, foundingOf } from './founding.ts';
 import type { GivenFlags } from './given-flags.ts';
 import { logConfigs } from './log-flags.ts';
@@ -100,6 +107,8 @@ export function configOfFlags(
 ): MemberConfig {
   const values = new Values(flags, flagsWith(sources.capabilities));
   for (const warning of warningsOf(flags, values.known)) warn(warning);
+  for (const [name, { text, origin }] of flags)
+    plainSpelling(values.known, name, text, (message) => warn(`${origin}: ${message}`));
   const hasData = sources.hasData?.(dataDirectoryOf(values, sources.workingDirectory)) === true;
   refuseGoneFlags(flags, values.known, hasData, warn);
   const slips = [...flags.values(), ...backupVariables(values, sources)].flatMap(({ slip }) => slip ?? []);
@@ -318,9 +327,7 @@ function autoCompaction(values: Values): MemberConfig['autoCompaction'] {
 function upgradeTrialMs(given: GivenValue): number {
   const text = given.text.trim();
   if (text === 'never') return Number.POSITIVE_INFINITY;
-  return (
-    parseDurationOrDays(text) ?? invalid(given, 'it must be a duration such as 7d or 12h, or 0, or never')
-  );
+  return parseDuration(text) ?? invalid(given, 'it must be a duration such as 7d or 12h, or 0, or never');
 }
 
 /** As in etcd, a period of 0 turns the periodic check off, but is an error for the check of compactions. */

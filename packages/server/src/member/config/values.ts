@@ -3,6 +3,7 @@
 import type { GivenValue, WorkingFlag } from '../../base/flags/flag-table.ts';
 import { choiceOf } from '../../base/flags/flag-values.ts';
 import { withHome } from '../../base/flags/home-path.ts';
+import { plainValue } from '../../base/flags/plain-spelling.ts';
 import { FLAGS, type FlagName, type KnownFlags, type WorkingFlagName } from './flags.ts';
 import type { GivenFlags } from './given-flags.ts';
 
@@ -35,7 +36,7 @@ export class Values {
   of(name: WorkingFlagName): GivenValue {
     const given = this.given.get(name);
     if (given !== undefined && (given.text !== '' || MAY_BE_EMPTY.has(name)))
-      return { ...given, text: withHome(name, given.text) };
+      return plainValue(this.known[name], { ...given, text: withHome(name, given.text) });
     return { text: this.known[name].default, origin: `--${name}` };
   }
 

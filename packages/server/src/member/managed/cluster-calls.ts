@@ -118,8 +118,9 @@ function set(
   call: ClusterCall,
   { names, values }: SettingNames & { readonly values: readonly string[] },
 ): Promise<{ version: number }> {
-  const pairs = names.map((name, at) => [name, values[at] ?? ''] as const);
-  for (const [name, text] of pairs) checkSetting(call.capabilities, name, text);
+  const pairs = names.map(
+    (name, at) => [name, checkSetting(call.capabilities, name, values[at] ?? '')] as const,
+  );
   if (pairs.some(([name]) => name in AUTOPILOT_SETTINGS) && call.host.clusterVersion() < AUTOPILOT_VERSION)
     refuse('autopilot needs this release at every member. Finish the upgrade, and try again');
   const all = Object.entries({ ...call.setup.settings, ...Object.fromEntries(pairs) });

@@ -8,9 +8,11 @@ import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts'
 import { refuse } from '../../base/flags/config-problem.ts';
 import { type FlagKind, flag, type GivenValue } from '../../base/flags/flag-table.ts';
 import { booleanOf, durationMsOf, invalid, listOf, wholeNumberOf } from '../../base/flags/flag-values.ts';
+import { plainValue } from '../../base/flags/plain-spelling.ts';
+import type { Warn } from '../../base/values/numbers.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { closestWord } from '../config/closest-word.ts';
-import { type FlagName, flagsWith, type StartFlag, scopeOf } from '../config/flags.ts';
+import { type FlagName, flagsWith, plainSpelling, type StartFlag, scopeOf } from '../config/flags.ts';
 import {
   AUTHORITY_WARNING_MS,
   CERTIFICATE_LIFETIME_MS_MIN,
@@ -60,7 +62,6 @@ export const LIVE_SETTINGS = { ...CERTIFICATE_SETTINGS, ...AUTOPILOT_SETTINGS } 
 const READERS: Partial<Record<FlagKind, (given: GivenValue) => unknown>> = {
   boolean: booleanOf,
   count: wholeNumberOf,
-  duration: durationMsOf,
 };
 
 export function settingNames(offered: readonly Capability[]): string[] {
@@ -75,8 +76,18 @@ export function firstSettings(offered: readonly Capability[]): ClusterSettings {
   return { with: on.map(({ name }) => name).join(), 'auto-compaction-retention': '24h' };
 }
 
-/** Checks the name, and what a member's own configuration would not. @throws ConfigFailure */
-export function checkSetting(offered: readonly Capability[], name: string, text: string): void {
+/** The spelling in which a setting is stored. */
+export function storedSpelling(
+  offered: readonly Capability[],
+  name: string,
+  text: string,
+  warn?: Warn,
+): string {
+  return plainSpelling({ ...flagsWith(offered), ...LIVE_SETTINGS }, name, text, warn);
+}
+
+/** Checks the name, and what a member's own configuration would not. @returns the text to store @throws ConfigFailure */
+export function checkSetting(offered: readonly Capability[], name: string, text: string): string {
   const [known, names] = [flagsWith(offered), settingNames(offered)];
   if (name === 'with') refuse('capabilities are switched with `synod enable` and `synod disable`');
   const scope = scopeOf(known, name);
@@ -94,10 +105,12 @@ export function checkSetting(offered: readonly Capability[], name: string, text:
     if (declared.isPathUnless?.test(text) === false && !isAbsolute(text))
       invalid({ text, origin: name }, 'all members use it, so the path must be absolute');
     // A member reads some flags only together with others.
-    READERS[declared.kind]?.({ text, origin: name });
+    const value = plainValue(declared, { text, origin: name });
+    READERS[declared.kind]?.(value);
   }
   certificateSettings({ [name]: text });
   autopilotSettings({ [name]: text });
+  return storedSpelling(offered, name, text);
 }
 
 function liveSetting(settings: ClusterSettings, name: keyof typeof LIVE_SETTINGS): GivenValue {

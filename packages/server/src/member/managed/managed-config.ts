@@ -17,7 +17,7 @@ import { type FlagName, flagNamed, flagsWith, type KnownFlags, scopeOf } from '.
 import type { GivenFlags } from '../config/given-flags.ts';
 import { configOfFlags } from '../config/read-config.ts';
 import { Values } from '../config/values.ts';
-import { capabilitiesIn } from './cluster-settings.ts';
+import { capabilitiesIn, storedSpelling } from './cluster-settings.ts';
 import type { MemberHome, MemberPlace } from './member-home.ts';
 
 /** What the operator gave to one start. */
@@ -118,10 +118,23 @@ export async function equipMachine(
       await managed?.equip?.(capabilities[name]).catch(({ message }: Error) => refuse(message));
 }
 
+/** True if the setting has this value, in whatever spelling. */
+export function isAsSet(
+  { sources }: ManagedStart,
+  settings: ClusterSettings,
+  name: string,
+  text: string,
+): boolean {
+  const [own, set] = [text, settings[name]].map(
+    (one) => one && storedSpelling(sources.capabilities, name, one),
+  );
+  return own === set;
+}
+
 /** The member's own flags that override a setting of the cluster. */
-export function conflictsOf(own: GivenFlags, settings: ClusterSettings): HealthFinding[] {
-  return [...own]
-    .filter(([name, { text }]) => (settings[name] ?? text) !== text)
+export function conflictsOf(given: ManagedStart, settings: ClusterSettings): HealthFinding[] {
+  return [...given.flags]
+    .filter(([name, { text }]) => name in settings && !isAsSet(given, settings, name, text))
     .map(([name, { text, origin }]) =>
       warning(
         `It runs with ${origin}=${text}, which conflicts with the cluster’s setting ${settings[name]}.`,

@@ -297,7 +297,7 @@ export class ManagedMember {
   }
 
   private conflicts(): HealthFinding[] {
-    return conflictsOf(this.parts.given.flags, this.newestSettings);
+    return conflictsOf(this.parts.given, this.newestSettings);
   }
 
   private *findings(): Generator<HealthFinding> {

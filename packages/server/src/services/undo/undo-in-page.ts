@@ -23,10 +23,23 @@ export function undoInPage(host: Host, kindFor: (call: PageCall) => UndoKind) {
   return [answer(false), editsOf(host, 'path', 'at')('changes were undone', answer(true))] as const;
 }
 
+/** A local time is the browser's, and the member may be in another zone. */
+function zoneOf({ fields }: PageCall): string | undefined {
+  if (!fields.has('zone')) return undefined;
+  const timeZone = fields.text('zone');
+  try {
+    new Intl.DateTimeFormat('en', { timeZone });
+    return timeZone;
+  } catch {
+    throw new PageRefusal(400, 'This member does not know the time zone of your browser. Use `synod undo`.');
+  }
+}
+
 async function undo(host: Host, kind: UndoKind, call: PageCall, writes: boolean): Promise<ShownUndo> {
   const { fields } = call;
   const subject = kind.open(memberOf(host, call), fields.bytes('path'));
-  const { past, now } = await locate(kind, subject, undoMomentOf(fields.text('at'), host.time.nowMs()));
+  const place = { nowMs: host.time.nowMs(), zone: zoneOf(call) };
+  const { past, now } = await locate(kind, subject, undoMomentOf(fields.text('at'), place));
   if (past === undefined)
     throw new PageRefusal(
       400,

@@ -3,64 +3,71 @@
  * declares its flags in a table, which help and completion use too.
  */
 import { withHome } from '../../base/flags/home-path.ts';
-import { parseDurationOrDays } from '../../base/go-values/durations.ts';
+import { DURATION_FORM, parseDuration, parseWholeUnits } from '../../base/values/durations.ts';
+import type { Warn } from '../../base/values/numbers.ts';
+import { parseSize, SIZE_FORM } from '../../base/values/sizes.ts';
+import { badArguments } from './command-failure.ts';
 
 export interface FlagKinds {
   readonly boolean: boolean;
   readonly text: string;
   /** A whole number. */
   readonly number: number;
-  /** Milliseconds. The command line uses Go's format, as in 1m30s, or whole days: 30d. */
+  /** Bytes. */
+  readonly size: number;
+  /** Milliseconds. */
   readonly duration: number;
+  /** A duration in whole seconds, which is also what a number without a unit means. */
+  readonly seconds: number;
+  /** The text, since its meaning depends on the cluster's clock. `moment-option.ts` reads it. */
+  readonly moment: string;
 }
 type FlagKind = keyof FlagKinds;
 
 export interface Flag<Kind extends FlagKind = FlagKind> {
   readonly kind: Kind;
-  readonly default: FlagKinds[Kind];
+  /** Undefined: the flag changes something only if it has a value. */
+  readonly default: FlagKinds[Kind] | undefined;
   readonly help: string;
   /** One letter. */
   readonly short?: string;
   readonly choices?: readonly string[];
   /** A comma-separated list. Repeating the flag appends to it. */
   readonly isList?: boolean;
+  /** For a size: see `SizePlace`. */
+  readonly hasDecimalUnits?: boolean;
 }
 export type Flags = Readonly<Record<string, Flag>>;
 export type FlagValues<Given> = {
-  readonly [Name in keyof Given]: Given[Name] extends Flag<infer Kind> ? FlagKinds[Kind] : never;
+  readonly [Name in keyof Given]: Given[Name] extends Flag<infer Kind>
+    ? FlagKinds[Kind] | Given[Name]['default']
+    : never;
 };
 
-type More = Pick<Flag, 'short' | 'choices' | 'isList'>;
+function flagOf<Kind extends FlagKind, Default extends FlagKinds[Kind] | undefined>(
+  kind: Kind,
+  usual: Default,
+) {
+  return (
+    help: string,
+    more: Omit<Flag, 'kind' | 'default' | 'help'> & { readonly default?: FlagKinds[Kind] } = {},
+  ): Flag<Kind> & { readonly default: FlagKinds[Kind] | Default } => ({
+    default: usual,
+    ...more,
+    kind,
+    help,
+  });
+}
 
-export const booleanFlag = (
-  help: string,
-  given: More & { readonly default?: boolean } = {},
-): Flag<'boolean'> => ({
-  default: false,
-  ...given,
-  kind: 'boolean',
-  help,
-});
-export const textFlag = (help: string, given: More & { readonly default?: string } = {}): Flag<'text'> => ({
-  default: '',
-  ...given,
-  kind: 'text',
-  help,
-});
-export const numberFlag = (
-  help: string,
-  given: More & { readonly default?: number } = {},
-): Flag<'number'> => ({
-  default: 0,
-  ...given,
-  kind: 'number',
-  help,
-});
-export const durationFlag = (help: string, given: More & { readonly default: number }): Flag<'duration'> => ({
-  ...given,
-  kind: 'duration',
-  help,
-});
+export const booleanFlag = flagOf('boolean', false);
+export const textFlag = flagOf('text', '');
+export const numberFlag = flagOf('number', 0);
+export const sizeFlag = flagOf('size', 0);
+export const durationFlag = flagOf('duration', 0);
+export const secondsFlag = flagOf('seconds', 0);
+export const momentFlag = flagOf('moment', '');
+export const optionalSizeFlag = flagOf('size', undefined);
+export const optionalDurationFlag = flagOf('duration', undefined);
 
 /** An error in a command line. The message names the flag. */
 export class FlagProblem extends Error {
@@ -83,7 +90,7 @@ export interface ReadLine {
 }
 
 /** @throws FlagProblem */
-export function readFlags(line: readonly string[], flags: Flags): ReadLine {
+export function readFlags(line: readonly string[], flags: Flags, warn?: Warn): ReadLine {
   const given = new Map<string, FlagKinds[FlagKind]>();
   const words: string[] = [];
   let at = 0;
@@ -94,7 +101,8 @@ export function readFlags(line: readonly string[], flags: Flags): ReadLine {
     }
     const text = attached ?? line[at++];
     if (text === undefined) throw new FlagProblem(`--${name} needs a value`);
-    const value = readValue(name, flag, text);
+    if (text === '' && flag.default === undefined) return void given.delete(name);
+    const value = readValue(name, flag, text, warn);
     const former = flag.isList === true ? given.get(name) : undefined;
     given.set(name, former === undefined ? value : `${former},${value}`);
   };
@@ -151,28 +159,45 @@ export function flagValues<Given extends Flags>(
 }
 
 /** @throws FlagProblem */
-export function readValue(name: string, flag: Flag, text: string): FlagKinds[FlagKind] {
+export function readValue(name: string, flag: Flag, text: string, warn?: Warn): FlagKinds[FlagKind] {
+  const place = { ...flag, warn: (message: string) => warn?.(`--${name}: ${message}`) };
+  const refuse = (expected: string): never => {
+    const message = `--${name} ${expected}, not ${JSON.stringify(text)}`;
+    // Scripts know these flags by another exit code than etcdctl's.
+    throw flag.default === undefined ? badArguments(message) : new FlagProblem(message);
+  };
   switch (flag.kind) {
-    case 'boolean': {
-      if (/^(1|t|true)$/i.test(text)) return true;
-      if (/^(0|f|false)$/i.test(text)) return false;
-      throw new FlagProblem(`--${name} is true or false, not ${JSON.stringify(text)}`);
-    }
-    case 'number': {
-      // Go allows underscores between digits.
-      const digits = text.replace(/(?<=[\da-f])_(?=[\da-f])/gi, '');
-      const value = /^[+-]?(\d+|0x[\da-f]+)$/i.test(digits) ? Number(digits) : Number.NaN;
-      if (Number.isSafeInteger(value)) return value;
-      throw new FlagProblem(`--${name} takes a whole number, not ${JSON.stringify(text)}`);
-    }
-    case 'duration': {
-      const value = parseDurationOrDays(text);
-      if (value !== undefined) return value;
-      throw new FlagProblem(`--${name} takes a duration such as 5s or 500ms, not ${JSON.stringify(text)}`);
-    }
+    case 'boolean':
+      return /^(1|t|true)$/i.test(text) || (!/^(0|f|false)$/i.test(text) && refuse('is true or false'));
+    case 'number':
+      return wholeNumberIn(text) ?? refuse('takes a whole number');
+    case 'size':
+      // etcdctl's sizes may be negative.
+      return (
+        (flag.default === undefined ? undefined : wholeNumberIn(text)) ??
+        parseSize(text, place) ??
+        refuse(`takes ${SIZE_FORM}`)
+      );
+    case 'duration':
+      return parseDuration(text, place) ?? refuse(`takes ${DURATION_FORM}`);
+    case 'seconds':
+      return secondsIn(text, place.warn) ?? refuse('takes whole seconds, such as 90 or 5m');
+    case 'moment':
+      return text;
     case 'text':
       return withHome(name, text);
   }
+}
+
+export function secondsIn(text: string, warn: Warn): number | undefined {
+  return wholeNumberIn(text) ?? parseWholeUnits(text, 1000, warn);
+}
+
+function wholeNumberIn(text: string): number | undefined {
+  // Go allows underscores between digits.
+  const digits = text.replace(/(?<=[\da-f])_(?=[\da-f])/gi, '');
+  const value = /^[+-]?(\d+|0x[\da-f]+)$/i.test(digits) ? Number(digits) : Number.NaN;
+  return Number.isSafeInteger(value) ? value : undefined;
 }
 
 function splitLong(word: string): { name: string; attached: string | undefined } {

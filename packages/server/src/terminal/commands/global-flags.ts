@@ -4,8 +4,8 @@ import {
   durationFlag,
   type Flags,
   type FlagValues,
-  numberFlag,
   readValue,
+  sizeFlag,
   textFlag,
 } from './flags.ts';
 
@@ -35,8 +35,8 @@ export const GLOBAL_FLAGS = {
   'keepalive-timeout': durationFlag('close a connection if a ping gets no answer for this time', {
     default: 6_000,
   }),
-  'max-request-bytes': numberFlag('refuse to send larger requests; 0: the server’s limit'),
-  'max-recv-bytes': numberFlag('fail on larger responses; 0: no limit'),
+  'max-request-bytes': sizeFlag('refuse to send larger requests; 0: the server’s limit'),
+  'max-recv-bytes': sizeFlag('fail on larger responses; 0: no limit'),
   'auth-jwt-token': textFlag('a token to authenticate with, instead of --user'),
   user: textFlag('NAME or NAME:PASSWORD; asks for a missing password'),
   password: textFlag('password of --user'),
@@ -79,7 +79,11 @@ export function readEnvironment(
     const flag = names.get(variable);
     if (flag === undefined) {
       if (!OTHER_VARIABLES.has(variable)) warnings.push(`unrecognized environment variable ${variable}`);
-    } else if (!onCommandLine.has(flag)) given.set(flag, readValue(flag, flags[flag]!, text));
+    } else if (!onCommandLine.has(flag))
+      given.set(
+        flag,
+        readValue(flag, flags[flag]!, text, (message) => warnings.push(message)),
+      );
     else if (environment['SYNOD_CACERT'] === undefined) conflict ??= variable;
   }
   return { given, warnings, conflict };

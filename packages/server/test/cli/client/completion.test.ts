@@ -30,7 +30,7 @@ const CASES: readonly (readonly [line: string, expected: string])[] = [
   ['synod role grant-permission reader re', 'read readwrite'],
   ['synod completion ', 'bash zsh fish'],
   // Not client commands: they have other flags.
-  ['synod version --', '--json --help'],
+  ['synod version --', '--json --write-out --help'],
   ['synod dev --consensus ', 'raft paxos'],
   ['synod start --log-l', '--log-level'],
   ['synod start --log-level f', 'fatal'],

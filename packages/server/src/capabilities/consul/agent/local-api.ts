@@ -8,7 +8,7 @@ import { plain } from '@synod/coordination/state/plain-name.ts';
 import { sendText } from '@synod/network/http1/text-answers.ts';
 import { hostnameOf } from '@synod/network/http1/web-access.ts';
 import { Admission } from '../../../base/admission/admission.ts';
-import { parseDuration } from '../../../base/go-values/durations.ts';
+import { parseGoDuration } from '../../../base/values/durations.ts';
 import { receiveWholeBody } from '../../../host/http/whole-body.ts';
 import { badRequest, ConsulError, permissionDenied } from '../calls/consul-error.ts';
 import { bodyAsJson, toJson } from '../calls/json.ts';
@@ -119,7 +119,7 @@ export class LocalApi {
     if (waitedMs < 100) return url;
     // A blocking read that moves to another member still ends when its client expects it.
     return url.replace(/(?<=\?(?:.*&)?wait=)[^&]+/, (wait) => {
-      const waitMs = parseDuration(wait);
+      const waitMs = parseGoDuration(wait);
       return waitMs ? `${Math.max(1, Math.round(waitMs - waitedMs))}ms` : wait;
     });
   }

@@ -1,5 +1,5 @@
 /** The parameters that every read takes: how fresh the answer must be, and which index a blocking read waits for. */
-import { parseDuration } from '../../../base/go-values/durations.ts';
+import { parseGoDuration } from '../../../base/values/durations.ts';
 import { badRequest } from './consul-error.ts';
 import { WAIT_DEFAULT_MS, WAIT_MAX_MS } from './limits.ts';
 
@@ -50,7 +50,7 @@ export function queryOptionsOf(query: URLSearchParams, freshness: Freshness): Qu
 
 function modeOf(query: URLSearchParams, ageMs: number): ConsistencyMode {
   const given = query.get('max_stale') || '0';
-  const ageMsMax = parseDuration(given);
+  const ageMsMax = parseGoDuration(given);
   if (ageMsMax === undefined) throw badRequest(`Invalid max_stale value ${JSON.stringify(given)}`);
   if (query.has('consistent')) return 'consistent';
   return (ageMsMax > 0 ? ageMs <= ageMsMax : query.has('stale')) ? 'stale' : 'default';
@@ -79,7 +79,7 @@ function indexOf(given: string): number {
 
 function waitMsOf(given: string): number {
   if (given === '') return WAIT_DEFAULT_MS;
-  const waitMs = parseDuration(given);
+  const waitMs = parseGoDuration(given);
   if (waitMs === undefined) throw badRequest('Invalid wait time');
   return waitMs <= 0 ? WAIT_DEFAULT_MS : Math.min(waitMs, WAIT_MAX_MS);
 }

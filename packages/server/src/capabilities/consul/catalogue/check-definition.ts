@@ -1,7 +1,7 @@
 /** Reads a check as clients register it at an agent. */
 
 import type { CatalogueCheck, CheckRun, CheckStatus } from '@synod/coordination';
-import { parseDuration } from '../../../base/go-values/durations.ts';
+import { parseGoDuration } from '../../../base/values/durations.ts';
 import { badRequest } from '../calls/consul-error.ts';
 import { decodeFailed, type JsonFields } from '../calls/json.ts';
 import {
@@ -197,7 +197,8 @@ function isMovable(task: CheckTask, { home, localhost }: CheckContext): boolean 
 export function durationOf(fields: JsonFields, name: string): number {
   const value = fields.get(name);
   if (value === undefined || value === '') return 0;
-  const milliseconds = typeof value === 'string' ? parseDuration(value) : Number(fields.integer(name)) / 1e6;
+  const milliseconds =
+    typeof value === 'string' ? parseGoDuration(value) : Number(fields.integer(name)) / 1e6;
   if (milliseconds === undefined || !(milliseconds >= 0 && milliseconds <= DURATION_MAX_MS))
     throw decodeFailed(`time: invalid duration ${JSON.stringify(String(value))}`);
   return milliseconds;

@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { refuse } from '../../../base/flags/config-problem.ts';
 import { type FlagReader, flag, type GivenValue } from '../../../base/flags/flag-table.ts';
 import { booleanOf, countOf, durationMsOf, listOf } from '../../../base/flags/flag-values.ts';
-import { parseDuration } from '../../../base/go-values/durations.ts';
+import { parseDuration } from '../../../base/values/durations.ts';
 import type { DnsConfig } from './consul-dns.ts';
 
 export const DNS_FLAGS = {
@@ -63,6 +63,7 @@ export const DNS_FLAGS = {
   }),
   'dns-service-ttls': flag({
     kind: 'list',
+    durationsAt: /(?<==)[^,]+/g,
     scope: 'cluster',
     help: 'how long clients may keep the answers for services, such as web=10s or api-*=5s; others: not at all',
   }),

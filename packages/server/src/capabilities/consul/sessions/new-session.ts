@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { type NewSession, sessionId } from '@synod/coordination';
 import { NODE_ALIVE } from '@synod/coordination/sessions/node-checks.ts';
-import { parseDuration } from '../../../base/go-values/durations.ts';
+import { parseGoDuration } from '../../../base/values/durations.ts';
 import { ConsulError } from '../calls/consul-error.ts';
 import { decodeFailed, type JsonFields } from '../calls/json.ts';
 import {
@@ -44,7 +44,7 @@ function lockDelayNsOf(given: unknown): number {
   if (given === undefined) return LOCK_DELAY_DEFAULT_NS;
   let delay = typeof given === 'number' ? given : Number.NaN;
   if (typeof given === 'string') {
-    const parsed = parseDuration(given);
+    const parsed = parseGoDuration(given);
     if (parsed === undefined) throw decodeFailed(`time: invalid duration ${JSON.stringify(given)}`);
     delay = Math.round(parsed * 1e6);
   }
@@ -55,7 +55,7 @@ function lockDelayNsOf(given: unknown): number {
 /** Consul ends a session after twice its TTL, and clients such as Patroni count on that. */
 function leaseSecondsOf(ttl: string): number {
   if (ttl === '') return 0;
-  const milliseconds = parseDuration(ttl);
+  const milliseconds = parseGoDuration(ttl);
   if (milliseconds === undefined)
     throw new ConsulError(500, `Invalid Session TTL '${ttl}': time: invalid duration ${JSON.stringify(ttl)}`);
   if (milliseconds === 0) return 0;

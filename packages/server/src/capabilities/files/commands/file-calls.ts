@@ -3,16 +3,18 @@
 import type { ActionInput, ActionOutput } from '@synod/client/own-calls.ts';
 import type { FilePlace, PastMoment, TrashedName } from '@synod/coordination/files/model/file-values.ts';
 import { present } from '@synod/coordination/state/present.ts';
-import { parseDuration } from '../../../base/go-values/durations.ts';
+import { parseMoment, timeText } from '../../../base/values/moments.ts';
 import type { AdminEntry, FileAdminActions } from '../../../capabilities/files/core/admin-actions.ts';
+import type { CommandContext } from '../../../terminal/commands/client-command.ts';
 import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
-import { textFlag } from '../../../terminal/commands/flags.ts';
+import { momentFlag } from '../../../terminal/commands/flags.ts';
+import { SKEW_MS, timeMsOfOption, warnOfMoment } from '../../../terminal/commands/moment-option.ts';
 import { callService, type OwnContext } from '../../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED } from '../../../terminal/process/exit-codes.ts';
 import { FILE_CALLS } from '../core/declared-calls.ts';
 
 export const REMOTE = 'files:';
-export const AT_FLAG = textFlag(
+export const AT_FLAG = momentFlag(
   'a moment of the past: snapshot, revision, time (2026-03-01T12:00Z) or age (90m)',
 );
 
@@ -36,27 +38,37 @@ export function asFolder(key: string): string {
   return key === '' || key.endsWith('/') ? key : `${key}/`;
 }
 
-export function momentOf(text: string): PastMoment | undefined {
+/** The moment of `--at`, in this bucket. */
+export async function momentOf(
+  context: CommandContext<{ at: typeof AT_FLAG }>,
+  { bucket }: FilePlace,
+): Promise<PastMoment | undefined> {
+  const { flags, terminal } = context;
+  const [text, nowMs] = [flags.at, Date.now()];
   if (text === '') return undefined;
-  if (/^[A-Za-z]/.test(text)) return { snapshot: text };
   if (/^\d+$/.test(text)) return { revision: Number(text) };
-  const timeMs = /^\d{4}-\d\d-\d\d/.test(text) ? timeMsOf(text) : Date.now() - (spanMsOf(text) ?? Number.NaN);
-  if (!(timeMs >= 0)) throw badArguments(`--at takes ${AT_FLAG.help}, not "${text}"`);
+  const moment = parseMoment(text, { nowMs });
+  if (/^[a-z][\w.-]*$/i.test(text)) {
+    if (typeof moment === 'string') return { snapshot: text };
+    if ((await callFiles(context, 'snapshots', { bucket })).snapshots.some(({ name }) => name === text)) {
+      warnOfMoment(
+        terminal,
+        `${text} is read as the snapshot. For the day, write ${timeText(moment.timeMs)}`,
+      );
+      return { snapshot: text };
+    }
+  }
+  const guessed = typeof moment === 'string' ? asJavaScriptReads(text) : undefined;
+  if (guessed !== undefined) warnOfMoment(terminal, `the meaning of ${text} is a guess. Write ${guessed}`);
+  const timeMs = timeMsOfOption(guessed ?? text, { nowMs }, terminal);
+  if (timeMs > nowMs + SKEW_MS) warnOfMoment(terminal, 'that is in the future, so the present is used');
   return { timeMs };
 }
 
-/** NaN for a day that its month does not have. `Date.parse` would take a day of the next month. */
-function timeMsOf(text: string): number {
-  const day = text.slice(0, 'YYYY-MM-DD'.length);
-  return new Date(day).toJSON()?.startsWith(day) ? Date.parse(text) : Number.NaN;
-}
-
-/** A duration, or a number of days. */
-export function spanMsOf(text: string): number | undefined {
-  const milliseconds = parseDuration(
-    text.replace(/^(\d+(?:\.\d+)?)d$/, (_, days: string) => `${24 * Number(days)}h`),
-  );
-  return milliseconds === undefined || milliseconds < 0 ? undefined : Math.round(milliseconds);
+/** Scripts may rely on the further spellings of `Date.parse` after a day, such as `2027-01-06 12:00 EST`. */
+function asJavaScriptReads(text: string): string | undefined {
+  const [day = '?'] = /^\d{4}-\d\d-\d\d/.exec(text) ?? [];
+  return new Date(day).toJSON()?.startsWith(day) ? (new Date(text).toJSON() ?? undefined) : undefined;
 }
 
 /** A file, or a folder with the slash at the end of its key. */

@@ -4,11 +4,13 @@ import { basename, join } from 'node:path';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { sizeText } from '../../../base/values/sizes.ts';
 import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
 import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
 import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
 import { firstWord, type OwnContext, report } from '../../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
+import { shellWord } from '../../../terminal/process/help-layout.ts';
 import {
   AT_FLAG,
   asFolder,
@@ -21,7 +23,6 @@ import {
   REMOTE,
   trashOf,
 } from './file-calls.ts';
-import { sizeText } from './file-texts.ts';
 import { FileTransfers } from './file-transfers.ts';
 
 const COPY_FLAGS = { recursive: booleanFlag('copy the content of a folder', { short: 'r' }), at: AT_FLAG };
@@ -81,7 +82,7 @@ async function copyFromStore(
   transfers: FileTransfers,
   { source, target }: Paths,
 ): Promise<void> {
-  const from = await findPath(context, placeOf(source), momentOf(context.flags.at));
+  const from = await findPath(context, placeOf(source), await momentOf(context, placeOf(source)));
   const isFolder = from.file === undefined;
   if (isFolder && (!context.flags.recursive || target === '-'))
     throw badArguments(`${source} is a folder: add -r, and copy it to a folder`);
@@ -116,7 +117,7 @@ export const filesRestore = clientCommand({
   ],
   async run(context) {
     const place = placeOf(firstWord(context, 'the path of a file, folder or bucket'));
-    const moment = momentOf(context.flags.at);
+    const moment = await momentOf(context, place);
     const from =
       moment === undefined ? await lastTrashed(context, place) : await findPath(context, place, moment);
     const isFolder = from.file === undefined;
@@ -128,7 +129,7 @@ export const filesRestore = clientCommand({
       const at = context.flags.at || Object.values(from.at ?? {})[0];
       throw new CommandFailure(
         EXIT_FAILED,
-        `${error.status.text}. Restore its folders one by one, or use synod files cp -r --at ${at}`,
+        `${error.status.text}. Restore its folders one by one, or use synod files cp -r --at ${shellWord(`${at}`)}`,
       );
     });
     return report(context, to, [`Restored ${to.bucket}/${to.key}`]);

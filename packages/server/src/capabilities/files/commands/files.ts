@@ -1,22 +1,20 @@
 /** `synod files ls|rm|bucket|snapshot|empty-trash|purge|health`. */
 import { DAY_MS } from '@synod/coordination/files/model/limits.ts';
+import { timeText } from '../../../base/values/moments.ts';
+import { sizeText } from '../../../base/values/sizes.ts';
 import type { FilesHealth } from '../../../capabilities/files/core/health-report.ts';
 import { clientCommand } from '../../../terminal/commands/client-command.ts';
 import { badArguments } from '../../../terminal/commands/command-failure.ts';
-import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import {
+  booleanFlag,
+  optionalDurationFlag,
+  optionalSizeFlag,
+  textFlag,
+} from '../../../terminal/commands/flags.ts';
 import { columns, firstWord, type OwnContext, report } from '../../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
-import {
-  AT_FLAG,
-  callFiles,
-  entriesOf,
-  findPath,
-  momentOf,
-  placeOf,
-  spanMsOf,
-  trashOf,
-} from './file-calls.ts';
-import { bytesOf, keyText, sizeText, timeText } from './file-texts.ts';
+import { AT_FLAG, callFiles, entriesOf, findPath, momentOf, placeOf, trashOf } from './file-calls.ts';
+import { keyText } from './file-texts.ts';
 
 export const filesLs = clientCommand({
   usage: '[<bucket>[/<key>]]',
@@ -39,7 +37,7 @@ export const filesLs = clientCommand({
         ]);
       return EXIT_OK;
     }
-    const found = await findPath(context, placeOf(word), momentOf(at));
+    const found = await findPath(context, placeOf(word), await momentOf(context, placeOf(word)));
     for await (const entry of found.file === undefined
       ? entriesOf(context, found, recursive ? '' : '/')
       : [found.file])
@@ -49,7 +47,11 @@ export const filesLs = clientCommand({
 });
 
 function timeAndSize(timeMs: number | undefined, size = 0): string {
-  return timeMs === undefined ? 'folder'.padStart(32) : timeText(timeMs) + sizeText(size).padStart(12);
+  return timeMs === undefined ? 'folder'.padStart(32) : secondText(timeMs) + sizeText(size).padStart(12);
+}
+
+function secondText(timeMs: number): string {
+  return timeText(timeMs - (timeMs % 1000));
 }
 
 async function listBuckets(context: OwnContext): Promise<number> {
@@ -90,18 +92,16 @@ export const filesBucket = clientCommand({
   usage: '<name>',
   description: 'A new bucket has no quota, and keeps its trash for 30 days.',
   flags: {
-    quota: textFlag('the most that its files and versions may take, such as 500GiB; 0 for no limit'),
-    trash: textFlag('how long deleted and replaced files are kept, such as 7d or 12h'),
+    quota: optionalSizeFlag('the most that its files and versions may take, such as 500GiB; 0 for no limit', {
+      hasDecimalUnits: true,
+    }),
+    trash: optionalDurationFlag('how long deleted and replaced files are kept, such as 7d or 12h'),
   },
   examples: ['synod files bucket team', 'synod files bucket backups --quota 2TiB --trash 1d'],
   async run(context) {
     const bucket = firstWord(context, 'the name of a bucket');
     const { quota, trash } = context.flags;
-    const settings = { bucket, quotaBytes: bytesOf(quota), trashMs: spanMsOf(trash) };
-    if (quota !== '' && settings.quotaBytes === undefined)
-      throw badArguments(`--quota takes a size such as 500GiB, not "${quota}"`);
-    if (trash !== '' && settings.trashMs === undefined)
-      throw badArguments(`--trash takes a duration such as 7d or 12h, not "${trash}"`);
+    const settings = { bucket, quotaBytes: quota, trashMs: trash && Math.round(trash) };
     const output = await callFiles(context, 'setBucket', settings);
     return report(context, output, [`Bucket ${bucket} ${output.isCreated ? 'created' : 'updated'}`]);
   },
@@ -127,7 +127,7 @@ export const filesSnapshot = clientCommand({
       return report(context, output, [`Snapshot ${name} ${isDeleted ? 'deleted' : 'created'}`]);
     }
     const output = await callFiles(context, 'snapshots', { bucket });
-    const rows = output.snapshots.map((one) => [one.name, String(one.revision), timeText(one.createdMs)]);
+    const rows = output.snapshots.map((one) => [one.name, String(one.revision), secondText(one.createdMs)]);
     return report(context, output, columns(context, ['Snapshot', 'Revision', 'Created'], rows));
   },
 });

@@ -41,5 +41,5 @@ function targetOf({ toTime, toLsn, toName }: Options): RecoveryTarget {
   if (toLsn !== undefined) return { toLsn: parseLsn(toLsn) };
   if (toName === '') throw new Error('--to-name must not be empty');
   if (toName !== undefined) return { toName };
-  return toTime === undefined ? {} : { toTimeMicroseconds: microsecondsOf(toTime) };
+  return toTime === undefined ? {} : { toTimeMicroseconds: microsecondsOf(toTime, Date.now(), sayOnStderr) };
 }

@@ -1,17 +1,16 @@
-/** Reads `--to-time` as ISO 8601, PostgreSQL's log, psql and pg_waldump write it. */
+/** Reads `--to-time`, and says what was understood. */
+import { localTimeText, parseMoment, timeText } from '../../../base/values/moments.ts';
 
-/** Without a zone, members would read the time differently. */
-const FORM =
-  /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?:(:\d\d)(?:\.(\d+))?)? ?(?:Z|UTC|GMT|([+-]\d\d)(?::?(\d\d))?)$/i;
-
-/** Since 1970, and as exact as PostgreSQL's times of commits. @throws Error */
-export function microsecondsOf(text: string): number {
-  const [, day = '', clock, seconds = '', fraction = '', zoneHours = '+00', zoneMinutes = '00'] =
-    FORM.exec(text.trim()) ?? [];
-  const wholeMs = Date.parse(`${day}T${clock}${seconds}${zoneHours}:${zoneMinutes}`);
-  if (Number.isNaN(wholeMs))
-    throw new Error(`--to-time must be a time with a zone, such as 2027-01-04T09:30:00Z (it is ${text})`);
-  // Date takes 30 February for a day in March.
-  if (!new Date(day).toISOString().startsWith(day)) throw new Error(`--to-time: there is no day ${day}`);
-  return wholeMs * 1000 + Number(fraction.padEnd(6, '0').slice(0, 6));
+/** Since 1970. @throws Error */
+export function microsecondsOf(text: string, nowMs: number, tell: (line: string) => void): number {
+  const warn = (message: string): void => tell(`Warning: --to-time: ${message}.`);
+  const moment = parseMoment(text, { nowMs, warn });
+  if (typeof moment === 'string') throw new Error(`--to-time: ${moment}`);
+  if (!moment.isAbsolute)
+    throw new Error(
+      `--to-time must be a time with a zone, so that all members restore the same. Here and now, ${text} is ${timeText(moment.timeMs)}`,
+    );
+  tell(`--to-time is ${localTimeText(moment.timeMs)}.`);
+  if (moment.timeMs > nowMs) warn('that is in the future');
+  return moment.microseconds;
 }

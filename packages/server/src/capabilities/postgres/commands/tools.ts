@@ -75,7 +75,7 @@ function addRestore(postgres: Command): void {
     .description('prepare a member of a new cluster to begin with a backup')
     .argument('<file>', 'from "synod postgres backup"')
     .requiredOption('--data-dir <directory>', 'data directory of a member that has no database yet')
-    .addOption(new Option('--to-time <time>', 'leave out later commits').conflicts(['toLsn', 'toName']))
+    .addOption(new Option('--to-time <moment>', 'leave out later commits').conflicts(['toLsn', 'toName']))
     .addOption(new Option('--to-lsn <position>', 'stop at this position in the WAL').conflicts('toName'))
     .option('--to-name <name>', 'stop at this pg_create_restore_point')
     .option('--postgres-bin <directory>', 'as for synod start')

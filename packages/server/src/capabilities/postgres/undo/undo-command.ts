@@ -5,13 +5,14 @@ import { CallFailure } from '@synod/client/call-failure.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { passphrasesIn } from '../../../base/flags/passphrase-file.ts';
+import { timeText } from '../../../base/values/moments.ts';
 import { BackupRepository, EmptyTarget } from '../../../services/backup/repository/repository.ts';
 import { openTarget } from '../../../services/backup/targets/open-target.ts';
 import { UNDO_CALLS } from '../../../services/undo/serve-undo.ts';
 import { undoMomentOf } from '../../../services/undo/undo-moment.ts';
 import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
 import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
-import { textFlag } from '../../../terminal/commands/flags.ts';
+import { momentFlag, textFlag } from '../../../terminal/commands/flags.ts';
 import { callService, checkFormat, firstWord, report } from '../../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { shellWord } from '../../../terminal/process/help-layout.ts';
@@ -23,7 +24,7 @@ import { type PastSource, sourceAtMember, sourcesIn } from './past-sources.ts';
 import { reachOf, wayBackTo } from './way-back.ts';
 
 const FLAGS = {
-  at: textFlag('the moment: an age ("10m ago") or a time (14:30, 2027-03-01T12:00Z)'),
+  at: momentFlag('the moment: an age ("10m ago") or a time (14:30, 2027-03-01T12:00Z)'),
   from: textFlag('a target with backups; empty: that of the schedule, if this machine has it'),
   'backup-key-file': textFlag('file with the key of an encrypted target'),
   'of-cluster': textFlag('read only the backups of the cluster with this id, and ask no member'),
@@ -37,7 +38,6 @@ type Context = CommandContext<typeof FLAGS>;
 const TABLE_OPTIONS =
   'select $$-t$$ || coalesce(relid, t) from cast($$TABLE$$ as regclass) t left join pg_partition_tree(t) on true';
 const NO_OFFERS = { archives: [], target: '', keyFile: '' };
-const timeText = (timeMs: number): string => new Date(timeMs).toISOString();
 
 export const undoPostgres = clientCommand({
   usage: '--at <moment> [options]',
@@ -79,7 +79,7 @@ async function findWay(context: Context): Promise<Pick<PastOrder, 'way' | 'timeM
   const cluster = other
     ? { clusterId: other, nowMs: Date.now() }
     : await callService(context, UNDO_CALLS, 'identify', { of: '' });
-  const timeMs = Math.min(undoMomentOf(at, cluster.nowMs).timeMs ?? 0, Math.floor(cluster.nowMs));
+  const timeMs = Math.min(undoMomentOf(at, cluster, context.terminal).timeMs ?? 0, Math.floor(cluster.nowMs));
   const { archives, target, keyFile } = other ? NO_OFFERS : await offersOf(context);
   const read: ReadPiece = (wanted) => callService(context, ARCHIVE_CALLS, 'read', wanted);
   let sources = archives.map((offer) => sourceAtMember(offer, read, cluster));
@@ -100,7 +100,7 @@ async function findWay(context: Context): Promise<Pick<PastOrder, 'way' | 'timeM
   const reach = [...Map.groupBy(sources, ({ clusterId }) => clusterId)].flatMap(([id, ofCluster]) =>
     reachOf(ofCluster).map(
       (span) =>
-        `  ${span.map(timeText).join(' to ')}${id === cluster.clusterId ? '' : ` with --of-cluster ${id}`}`,
+        `  ${span.map((timeMs) => timeText(timeMs)).join(' to ')}${id === cluster.clusterId ? '' : ` with --of-cluster ${id}`}`,
     ),
   );
   const lines = [

@@ -7,6 +7,7 @@ import type { EtcdClient } from '@synod/client/etcd-client.ts';
 import { callOwn } from '@synod/client/own-calls.ts';
 import { RPC } from '@synod/client/rpc.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
+import { sizeText } from '../../../base/values/sizes.ts';
 import { BackupProblem, OWN_STORE_PROBLEM } from '../../../services/backup/backup-problem.ts';
 import { actionsOver, type BackupActions } from '../../../services/backup/repository/backup-feed.ts';
 import { createBackup } from '../../../services/backup/repository/create-backup.ts';
@@ -18,7 +19,6 @@ import { badArguments } from '../../../terminal/commands/command-failure.ts';
 import { booleanFlag } from '../../../terminal/commands/flags.ts';
 import { report } from '../../../terminal/commands/own-commands.ts';
 import { KEY_FLAG, warnOfGaps, withRepository } from '../backup/backup-command.ts';
-import { sizeText } from '../writers/go-formats.ts';
 import { KEEP_FLAG, prunedLines, retentionOf } from './backup.ts';
 
 /** A member may wait for its groups, and then ask the other members. */

@@ -1,6 +1,7 @@
 /** `synod backup list|verify|prune`. They need no server. */
 
 import { fromLaterRelease, releaseOf } from '@synod/coordination/state/later-release.ts';
+import { sizeText } from '../../../base/values/sizes.ts';
 import { needsLaterRelease } from '../../../services/backup/repository/manifest.ts';
 import { listBackups, type Pruned, prune } from '../../../services/backup/repository/prune.ts';
 import { LaterBackup } from '../../../services/backup/repository/repository.ts';
@@ -18,7 +19,6 @@ import { columns, report } from '../../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import type { Terminal } from '../../../terminal/process/terminal.ts';
 import { KEY_FLAG, withRepository } from '../backup/backup-command.ts';
-import { sizeText } from '../writers/go-formats.ts';
 
 export const KEEP_FLAG = { keep: textFlag('which backups to keep, such as 7 or last=3,daily=7; empty: all') };
 export const BACKUP_FLAG = { backup: textFlag('the id of a backup, or its beginning; empty: the newest') };

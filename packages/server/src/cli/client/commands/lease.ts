@@ -6,7 +6,7 @@ import { RPC } from '@synod/client/rpc.ts';
 import type { LeaseId } from '@synod/coordination/state/values.ts';
 import { clientCommand } from '../../../terminal/commands/client-command.ts';
 import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
-import { booleanFlag } from '../../../terminal/commands/flags.ts';
+import { booleanFlag, secondsIn } from '../../../terminal/commands/flags.ts';
 import {
   EXIT_BAD_CONNECTION,
   EXIT_FAILED,
@@ -21,12 +21,14 @@ export const leaseGrant = clientCommand({
   description: 'Keys written with `put --lease` are deleted when the lease ends.',
   flags: {},
   examples: ['synod lease grant 60', 'synod lease grant 60 -w json'],
-  async run({ words, client, print }) {
+  async run({ words, client, print, terminal }) {
     const [text] = words;
     if (text === undefined || words.length > 1) throw badArguments('lease grant command needs TTL argument');
-    const ttl = /^-?\d+$/.test(text) ? Number(text) : Number.NaN;
-    if (!Number.isSafeInteger(ttl))
-      throw badArguments(`bad TTL ${JSON.stringify(text)}: it is a whole number of seconds`);
+    const ttl = secondsIn(text, (message) => terminal.error(`Warning: ${message}\n`));
+    if (ttl === undefined)
+      throw badArguments(
+        `bad TTL ${JSON.stringify(text)}: it is a whole number of seconds, such as 90 or 5m`,
+      );
     await print('leaseGrant', await client.call(RPC.leaseGrant, { TTL: ttl }));
     return EXIT_OK;
   },

@@ -4,7 +4,7 @@ import { RPC } from '@synod/client/rpc.ts';
 import { enqueue, prefixRange, untilFirst } from '@synod/client/turn.ts';
 import { clientCommand } from '../../../terminal/commands/client-command.ts';
 import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
-import { numberFlag } from '../../../terminal/commands/flags.ts';
+import { secondsFlag } from '../../../terminal/commands/flags.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { bytesOf } from '../argument-bytes.ts';
 import { runProgram } from '../run-program.ts';
@@ -15,7 +15,7 @@ export const lock = clientCommand({
   description: `Waits for the lock and holds it while the command runs, then exits with the command's exit code. Without a command, holds
 the lock until Ctrl-C. The command gets the lock's key and revision in ETCD_LOCK_KEY and ETCD_LOCK_REV.`,
   flags: {
-    ttl: numberFlag('seconds until the lock is released if this process dies', { default: 10 }),
+    ttl: secondsFlag('seconds until the lock is released if this process dies', { default: 10 }),
   },
   places: ['text', 'command', 'file'],
   examples: [

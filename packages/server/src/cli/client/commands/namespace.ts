@@ -4,14 +4,18 @@ import { readFileSync } from 'node:fs';
 import { type ListedNamespace, NAMESPACE_FIGURES } from '@synod/dashboard/glance/namespace-list.ts';
 import { onlyLineOf } from '@synod/network/files/file-text.ts';
 import { sleep } from '@synod/runtime/time/waiting.ts';
-import { bytesOfSize } from '../../../base/flags/flag-values.ts';
 import { CAPABILITIES } from '../../../capabilities/list.ts';
 import { NAMESPACE_CALLS } from '../../../services/namespaces/declared-calls.ts';
 import type { NamespaceChanged } from '../../../services/namespaces/namespace-calls.ts';
 import { protocolsOf } from '../../../services/namespaces/protocols.ts';
 import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
 import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
-import { booleanFlag, type FlagValues, textFlag } from '../../../terminal/commands/flags.ts';
+import {
+  booleanFlag,
+  type FlagValues,
+  optionalSizeFlag,
+  textFlag,
+} from '../../../terminal/commands/flags.ts';
 import {
   callService,
   columns,
@@ -33,7 +37,7 @@ export const NAMESPACE_GRACE_MS = 5_000;
 export const SETTING_FLAGS = {
   port: textFlag('the port on every member, which adds its --namespace-port-offset'),
   copies: textFlag('how many members have a copy', { choices: ['3', '5', 'default'] }),
-  quota: textFlag('size of its store, such as 512MiB; 0: as --quota-backend-bytes'),
+  quota: optionalSizeFlag('size of its store, such as 512MiB; 0: as --quota-backend-bytes'),
   rate: textFlag('requests a second at each host; 0: no limit'),
   'root-password-file': textFlag('file with the password of its user root; turns authentication on'),
 };
@@ -149,7 +153,7 @@ export const namespaceDelete = clientCommand({
 /** Each is undefined if its flag is not given. The member checks their ranges. @throws CommandFailure */
 export function settingsOf(flags: FlagValues<typeof SETTING_FLAGS>) {
   const numberOf = (
-    flag: keyof typeof flags,
+    flag: 'port' | 'copies' | 'rate',
     read: (text: string) => number | undefined = () => undefined,
   ) => {
     const text = flags[flag];
@@ -162,7 +166,7 @@ export function settingsOf(flags: FlagValues<typeof SETTING_FLAGS>) {
   return {
     port: numberOf('port'),
     copies: numberOf('copies', (text) => (text === 'default' ? 0 : undefined)),
-    quotaBytes: numberOf('quota', bytesOfSize),
+    quotaBytes: flags.quota,
     requestsPerSecondMax: numberOf('rate'),
     password: flags['root-password-file'] === '' ? undefined : passwordIn(flags['root-password-file']),
   };

@@ -25,7 +25,7 @@ import {
   clientCommand,
 } from '../../../terminal/commands/client-command.ts';
 import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
-import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
+import { booleanFlag, momentFlag, textFlag } from '../../../terminal/commands/flags.ts';
 import { callService, firstWord, report } from '../../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { shellWord } from '../../../terminal/process/help-layout.ts';
@@ -34,7 +34,7 @@ import { KEY_FLAG, progressOn, warnOfGaps, withRepository } from '../backup/back
 import { confirm } from '../confirm.ts';
 
 const FLAGS = {
-  at: textFlag('the moment: an age ("10m ago"), a time (14:30, 2027-03-01T12:00Z) or a revision'),
+  at: momentFlag('the moment: an age ("10m ago"), a time (14:30, 2027-03-01T12:00Z) or a revision'),
   from: textFlag('a target with backups, for a moment that the history does not have'),
   backup: textFlag('instead of --at: the id of a backup in that target, or its beginning'),
   ...KEY_FLAG,
@@ -87,7 +87,7 @@ async function run(context: UndoContext, kind: UndoKind): Promise<number> {
     throw badArguments(
       `the namespace ${namespace} speaks ${cluster.protocol}, so it has no ${kind.name}. See \`synod help undo\``,
     );
-  const moment = at === '' ? {} : undoMomentOf(at, cluster.nowMs);
+  const moment = at === '' ? {} : undoMomentOf(at, cluster, context.terminal);
   const call: CallMember = (service, action, input) => {
     if (context.terminal.interrupted.aborted) throw new CommandFailure(EXIT_FAILED, 'interrupted');
     return callService(
