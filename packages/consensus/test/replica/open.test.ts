@@ -1,10 +1,16 @@
 /** How a replica starts from any journal, state and snapshot files that a power cut may leave. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { describeJournalError } from '../../src/journal/journal-error.ts';
+import type { DiskCallback, StateRestore } from '../../src/core/ports.ts';
+import { DiskFailure, describeJournalError } from '../../src/journal/journal-error.ts';
 import { MemoryDisk } from '../../src/journal/memory-disk.ts';
 import { logIndex, ticket } from '../../src/vocabulary/numbers.ts';
-import { entries, putSnapshot, ReplicaBench } from './scripted-core.ts';
+import { entryRecord, IDENTITY } from '../journal/journal-harness.ts';
+import { entries, PEER, putSnapshot, ReplicaBench } from './scripted-core.ts';
+import { ToyMachine } from './toy-machine.ts';
+
+const PART = 'snapshot/0000000000000009.snap.received.part';
+const FULL = { kind: 'full', path: 'a file', detail: 'ENOSPC' } as const;
 
 /** A member whose log begins after entry 5 while its state is empty, as after a power cut between two steps. */
 function stateBehind(): ReplicaBench {
@@ -125,7 +131,7 @@ test('K9 a member without a state does not restore its own file, which may be as
 
 test('unfinished files of an earlier start are removed', () => {
   const bench = ReplicaBench.opened();
-  bench.disk.create('snapshot/0000000000000009.snap.received.part', 10, () => {});
+  bench.disk.create(PART, 10, () => {});
   bench.disk.settle();
   bench.disk.crash();
   assert(new ReplicaBench(bench.disk).open().ok);
@@ -137,4 +143,70 @@ test('recovery reports entries, torn bytes and time', () => {
   assert.deepEqual(bench.events, [
     { kind: 'recovered', entries: 0, lastIndex: 0, tornBytes: 0, milliseconds: 0 },
   ]);
+});
+
+test('the recovered last index is the highest, in whatever order Paxos wrote its slots', () => {
+  const identity = { ...IDENTITY, protocol: 'paxos' as const };
+  const bench = ReplicaBench.opened({ identity });
+  bench.cause({ kind: 'write', ticket: ticket(1), records: [entryRecord(9, 1), entryRecord(2, 1)] });
+  bench.settle();
+  const again = new ReplicaBench(bench.disk);
+  again.open({ identity });
+  assert.partialDeepStrictEqual(again.events, [{ kind: 'recovered', lastIndex: 9 }]);
+});
+
+test('a state that has reached the beginning of the log is not restored again, from a file or from a kept store', (t) => {
+  ToyMachine.hasStreams = true;
+  t.after(() => Object.assign(ToyMachine, { hasStreams: false }));
+  const bench = stateBehind();
+  putSnapshot(bench, 5, ['a']);
+  const again = new ReplicaBench(bench.disk);
+  again.machine.apply(entries(1, 5));
+  again.machine.kept.set(5, []);
+  assert(again.open().ok);
+  assert.deepEqual([again.machine.restores, again.machine.kept.size], [0, 0]);
+});
+
+test('a restore that fails at the start is reported as a failure of the disk, or as damage', (t) => {
+  const errorOf = (beginRestore: () => StateRestore) => {
+    const bench = stateBehind();
+    putSnapshot(bench, 5, ['a']);
+    const again = new ReplicaBench(bench.disk);
+    t.mock.method(again.machine, 'beginRestore', beginRestore);
+    const result = again.open();
+    return result.ok ? undefined : result.error.kind;
+  };
+  const fullDisk = (): never => {
+    throw new DiskFailure(FULL);
+  };
+  assert.equal(errorOf(fullDisk), 'disk');
+  assert.equal(
+    errorOf(() => ({ write() {}, finish: (done) => done(new Error('bad')), abort() {} })),
+    'damaged',
+  );
+});
+
+test("another member's journal, and an unfinished file that cannot be removed, keep a replica from opening", (t) => {
+  const bench = ReplicaBench.opened();
+  const identity = { ...IDENTITY, memberId: PEER };
+  assert.partialDeepStrictEqual(new ReplicaBench(bench.disk).open({ identity }), {
+    error: { kind: 'wrongMember' },
+  });
+  bench.disk.create(PART, 0, () => {});
+  bench.disk.settle();
+  const remove = bench.disk.remove.bind(bench.disk);
+  t.mock.method(bench.disk, 'remove', (path: string, done: DiskCallback) =>
+    path === PART ? done(FULL) : remove(path, done),
+  );
+  assert.deepEqual(new ReplicaBench(bench.disk).open(), { ok: false, error: { kind: 'disk', error: FULL } });
+});
+
+test('a bug at the start is not reported as a failure of the disk', (t) => {
+  ToyMachine.hasStreams = true;
+  t.after(() => Object.assign(ToyMachine, { hasStreams: false }));
+  const [listing, discarding] = [new ReplicaBench(), new ReplicaBench()];
+  listing.machine.apply(entries(1, 1));
+  t.mock.method(listing.disk, 'list', () => assert.fail('a bug'));
+  t.mock.method(discarding.machine.streams!, 'discard', () => assert.fail('a bug'));
+  for (const bench of [listing, discarding]) assert.throws(() => bench.open(), /a bug/);
 });

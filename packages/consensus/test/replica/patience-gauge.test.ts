@@ -94,3 +94,51 @@ test('a peer that stalled once raises the estimate for only a few measurements',
   for (let measured = 0; measured < 2; measured++) estimate = withRoundTrip(estimate, 1);
   assert.ok(5 * (estimate.smoothedMs + estimate.variationMs) < 1_000);
 });
+
+test('a round trip that changes is noticed although members and roles stay the same', () => {
+  const milliseconds = { [NEAR]: 1 };
+  const { timeout } = gaugeWith(milliseconds);
+  assert.equal(timeout(), 10);
+  milliseconds[NEAR] = 400;
+  assert.equal(Array.from({ length: 10 }, timeout).at(-1), 20);
+});
+
+test('one fast sync shows that a disk has recovered', () => {
+  const { gauge } = gaugeWith({});
+  for (const milliseconds of [900, 900, 2]) gauge.synced(100, milliseconds);
+  assert.equal(gauge.syncMs, 2);
+});
+
+test('changes of role within one epoch are no failed elections', () => {
+  const { gauge, timeout } = gaugeWith({});
+  for (let change = 0; change < 9; change++) gauge.roleChanged(1, undefined);
+  assert.equal(timeout(), 10);
+});
+
+test('an observer measures the way to its parent', () => {
+  const { gauge } = gaugeWith({ [NEAR]: 1, [FAR]: 400 }, new Set([FAR]));
+  const source = { parent: FAR, path: [], ageMs: 0, timeoutMs: 0 };
+  assert.partialDeepStrictEqual(
+    gauge.tick({ membership, isWriting: false, snapshotFrom: undefined, source }),
+    {
+      electionTimeoutTicks: 20,
+      backlogged: [FAR],
+    },
+  );
+});
+
+test("W2 the core hears that a snapshot advances, and of a backlog on its sender's lane", () => {
+  const facts = { membership, isWriting: false, snapshotFrom: NEAR };
+  assert.equal(gaugeWith({}).gauge.tick({ ...facts, snapshotAdvances: true })?.snapshotAdvances, true);
+  const transport = {
+    isBacklogged: (_peer: MemberId, _group?: number, lane?: string) => lane === 'snapshot',
+  };
+  const gauge = new PatienceGauge({
+    transport,
+    group: GROUP_ZERO,
+    self: SELF,
+    electionTimeoutTicks: 10,
+    tickMs: 100,
+  });
+  assert.deepEqual(gauge.tick(facts)?.backlogged, [NEAR]);
+});

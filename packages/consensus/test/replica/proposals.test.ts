@@ -204,3 +204,28 @@ test('W2 a proposal that is held up is not submitted again, and only a moving li
     assert.deepEqual(bench.outcomes, ['a: timeout']);
   }
 });
+
+test('a proposal that the replica has no room for is tried again at the next tick, and no later one overtakes it', () => {
+  const bench = new Bench();
+  for (const body of ['a', 'b']) bench.propose(body);
+  const { submit } = bench.replica;
+  bench.replica.submit = (payload) => decodeEnvelope(payload).sequence !== 1 && submit(payload);
+  bench.submitted.length = 0;
+  bench.proposals.leaderChanged(OTHER);
+  for (let tick = 0; tick < 15; tick++) bench.proposals.tick();
+  assert.equal(bench.submitted.length, 0);
+  bench.replica.submit = submit;
+  bench.proposals.tick();
+  assert.deepEqual(
+    bench.submitted.map(({ body }) => body),
+    ['a', 'b'],
+  );
+});
+
+test('a proposal ends once, also if the callback of another one stops the member', () => {
+  const bench = new Bench();
+  bench.proposals.propose(latin1Encode('a'), () => bench.proposals.stop(), 1);
+  bench.propose('b', 1);
+  bench.proposals.tick();
+  assert.deepEqual(bench.outcomes, ['b: stopped']);
+});

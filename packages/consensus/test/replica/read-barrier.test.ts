@@ -1,7 +1,7 @@
 /** How batches of reads are counted: at most once as failed and once as slow. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { READ_ELECTION_TIMEOUTS_MAX } from '../../src/replica/limits.ts';
+import { READ_ELECTION_TIMEOUTS_MAX, WAITING_READS_MAX } from '../../src/replica/limits.ts';
 import { ReadBarrier } from '../../src/replica/read-barrier.ts';
 
 const ELECTION_TICKS = 10;
@@ -56,4 +56,22 @@ test('a batch whose index is never applied counts as slow; one that ends with th
   barrier.stop();
   assert.deepEqual(outcomes, ['timeout', 'stopped']);
   assert.deepEqual(barrier.counts, { readRoundsFailed: 0, readRoundsSlow: 1 });
+});
+
+test('a late failure of an earlier request is ignored, and an answered batch never counts as slow', () => {
+  const { barrier, outcomes, read, ask } = barrierUnderTest();
+  read();
+  const first = ask();
+  barrier.failed([first]);
+  const second = ask();
+  barrier.failed([first]);
+  barrier.readable([second], 5, 5);
+  for (let tick = 0; tick < 10 * READ_ELECTION_TIMEOUTS_MAX * ELECTION_TICKS; tick++) barrier.tick(true);
+  assert.deepEqual([outcomes, barrier.counts], [['readable'], { readRoundsFailed: 1, readRoundsSlow: 0 }]);
+});
+
+test('R19 reads are refused while too many wait', () => {
+  const { outcomes, read } = barrierUnderTest();
+  for (let count = 0; count < WAITING_READS_MAX + 2; count++) read();
+  assert.equal(outcomes[0], 'tooManyReads');
 });

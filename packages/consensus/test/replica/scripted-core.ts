@@ -96,6 +96,8 @@ export class ScriptedCore implements ConsensusCore {
     return { index, epoch: epoch(1), membership: MEMBERSHIP };
   }
 
+  entryAt(): undefined {}
+
   logBytes(): number {
     return 0;
   }
@@ -124,7 +126,7 @@ export class ReplicaBench {
     this.machine = machine ?? new ToyMachine({ schedule: (job) => this.jobs.push(job) });
   }
 
-  open(options: Pick<ReplicaOpenOptions, 'awaitsState'> = {}): ReplicaOpenResult {
+  open(options: Partial<ReplicaOpenOptions> = {}): ReplicaOpenResult {
     let result: ReplicaOpenResult | undefined;
     openReplica(
       {
@@ -162,10 +164,18 @@ export class ReplicaBench {
     return result;
   }
 
-  static opened(): ReplicaBench {
+  static opened(options: Partial<ReplicaOpenOptions> = {}): ReplicaBench {
     const bench = new ReplicaBench();
-    assert(bench.open().ok);
+    assert(bench.open(options).ok);
     return bench;
+  }
+
+  /** The core returns these effects, in a step that takes no time. */
+  cause(...effects: Effect[]): void {
+    const { answer } = this.core;
+    this.core.answer = (input) => (input.kind === 'unreachable' ? effects : answer(input));
+    this.replica.peerUnreachable(SELF);
+    this.core.answer = answer;
   }
 
   /** Runs the jobs of this turn, without the disk. */

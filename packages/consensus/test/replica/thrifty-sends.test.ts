@@ -154,3 +154,9 @@ for (const protocol of ['raft', 'paxos'] as const) {
     commitSome();
   });
 }
+
+test('nothing is held while too few followers have answered for a quorum', () => {
+  const leader = leaderOf(2, 3, 4, 5);
+  leader.interval(2);
+  assert.equal(leader.broadcast('append'), 'append 2,append 3,append 4,append 5');
+});
