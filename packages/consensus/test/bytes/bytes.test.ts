@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { MalformedBytes } from '../../src/bytes/malformed.ts';
-import { ByteReader } from '../../src/bytes/reader.ts';
-import { ByteWriter } from '../../src/bytes/writer.ts';
+import { ByteReader, latin1Of } from '../../src/bytes/reader.ts';
+import { ByteWriter, roomToRefer } from '../../src/bytes/writer.ts';
+import { freshModule } from '../harness/fresh-module.ts';
 
 type Field =
   | { readonly kind: 'u8' | 'u32' | 'varint'; readonly value: number }
@@ -80,4 +81,49 @@ test('a varint is a safe integer from 0, and a reader reports where its bytes en
   assert.throws(() => new ByteReader(new Uint8Array(3)).u32(), MalformedBytes);
   assert.throws(() => new ByteReader(new Uint8Array(9).fill(0x80)).varint(), MalformedBytes);
   assert.throws(() => new ByteReader(new Uint8Array(8).fill(0x7f)).raw(9), MalformedBytes);
+});
+
+test('a varint that is no safe integer, or is padded beyond the longest one, is malformed', () => {
+  const varintOf = (filler: number, count: number, last: number) => () =>
+    new ByteReader(Uint8Array.of(...Array(count).fill(filler), last)).varint();
+  assert.throws(varintOf(0xff, 7, 0x7f), /past 2\^53/);
+  assert.throws(varintOf(0x80, 8, 0), /longer than eight bytes/);
+});
+
+test('small writers share memory, and one with enough room never moves', () => {
+  const buffers = [1, 2, 3].map(() => new ByteWriter(8).finish().buffer);
+  assert.ok(new Set(buffers).size < buffers.length);
+  const writer = new ByteWriter(10_000);
+  const { buffer } = writer.finish();
+  writer.raw(new Uint8Array(5000));
+  assert.equal(writer.finish().buffer, buffer);
+});
+
+test('a writer refers to large bytes without a copy, and gives the same result as with one', () => {
+  const [small, large] = [new Uint8Array(10).fill(1), new Uint8Array(100_000).fill(2)];
+  assert.deepEqual([roomToRefer(small), roomToRefer(large)], [small.length, 0]);
+  const writer = new ByteWriter();
+  writer.refer(small);
+  writer.refer(large);
+  const [, ...rest] = writer.pieces();
+  assert.ok(rest.length === 1 && rest[0] === large);
+  writer.u8(7);
+  expectFields(writer.finish(), [
+    { kind: 'bytes', value: small },
+    { kind: 'bytes', value: large },
+    { kind: 'u8', value: 7 },
+  ]);
+});
+
+test('a text of any length is decoded, also from the middle of its buffer', () => {
+  const bytes = Buffer.alloc(300_000, 'abc\xff\0', 'latin1');
+  for (const to of [1, 9, 200, 10_000, bytes.length])
+    for (const from of [0, 1]) assert.ok(latin1Of(bytes, from, to) === bytes.toString('latin1', from, to));
+});
+
+test('the decoder of the platform gets only long texts', async () => {
+  const reader = await freshModule<typeof import('../../src/bytes/reader.ts')>('bytes/reader.ts');
+  reader.useLatin1Decoder(({ length }) => `${length} bytes`);
+  const bytes = Buffer.alloc(200, 'a');
+  assert.deepEqual([reader.latin1Of(bytes, 1, 3), reader.latin1Of(bytes, 1, 101)], ['aa', '100 bytes']);
 });

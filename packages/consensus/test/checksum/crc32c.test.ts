@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { crc32c, joinCrc32c } from '../../src/checksum/crc32c.ts';
+import { freshModule } from '../harness/fresh-module.ts';
 
 /** From RFC 3720 appendix B.4, and the usual check value of the nine digits. */
 const VECTORS: readonly { readonly name: string; readonly bytes: Uint8Array; readonly sum: number }[] = [
@@ -52,4 +53,14 @@ test('the checksums of two runs give that of both together', () => {
         joinCrc32c(crc32c(one), crc32c(other), other.length) === crc32c(Buffer.concat([one, other])),
     ),
   );
+});
+
+test('the implementation of the platform gets only long runs, with the checksum so far', async (t) => {
+  const fresh = await freshModule<typeof import('../../src/checksum/crc32c.ts')>('checksum/crc32c.ts');
+  const platform = t.mock.fn((_bytes: Uint8Array, _previous: number) => 42);
+  fresh.useCrc32c(platform, 100);
+  const bytes = Uint8Array.from({ length: 200 }, (_, at) => at);
+  assert.equal(fresh.crc32c(bytes, 0, 50), bitByBit(bytes.subarray(0, 50)));
+  assert.equal(fresh.crc32c(bytes, 10, 190, 7), 42);
+  assert.deepEqual(platform.mock.calls[0]!.arguments, [bytes.subarray(10, 190), 7]);
 });

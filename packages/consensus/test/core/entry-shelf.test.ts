@@ -51,7 +51,28 @@ test('entries stay the same through packing, replacing, gaps, truncation and tri
 
 test('applied entries share their memory', () => {
   const shelf = new EntryShelf(0);
-  for (let index = 1; index <= 200; index++) shelf.put(entryAt(index));
-  shelf.applied(200);
+  for (let index = 1; index <= 200; index++) {
+    shelf.put(entryAt(index));
+    shelf.applied(index);
+  }
   assert.equal(shelf.at(100)!.payload.buffer, shelf.at(101)!.payload.buffer);
+});
+
+test('large entries are not copied when they are applied', () => {
+  const shelf = new EntryShelf(0);
+  const payload = new Uint8Array(10_000);
+  for (let index = 1; index <= 200; index++) shelf.put({ ...entryAt(index), payload });
+  shelf.applied(200);
+  assert.ok(shelf.at(100)!.payload === payload);
+});
+
+test('an entry that replaces one just after its gap was filled and applied is kept', () => {
+  const shelf = new EntryShelf(0);
+  for (let index = 1; index <= 200; index++) if (index !== 100) shelf.put(entryAt(index));
+  shelf.applied(99);
+  shelf.put(entryAt(100));
+  shelf.applied(130);
+  shelf.put(entryAt(100, 2));
+  shelf.put(entryAt(201));
+  assert.deepEqual(shelf.at(100), entryAt(100, 2));
 });

@@ -96,3 +96,7 @@ test('P12 learners do not count', () => {
     true,
   );
 });
+
+test('P12 a quorum size is a whole number', () => {
+  assert.equal(quorumIsSafe(3, { phase1: 2.5, phase2: 2 }), false);
+});
