@@ -18,7 +18,7 @@ export const NAMED_FILES: Readonly<Record<string, FileKind>> = {
   'server/test/storage/lmdb-full-disk.': 'clusters',
   'server/test/storage/lmdb-kill.': 'clusters',
   'consensus/test/paxos/connectivity.': 'searches',
-  'consensus/test/standalone/': 'searches',
+  'consensus/test/standalone/cores.': 'searches',
   'coordination/test/groups/planner.': 'searches',
   'coordination/test/keys/keyspace/keyspace-model.': 'searches',
   'coordination/test/keys/watches/random-schedules.': 'searches',

@@ -1,13 +1,7 @@
 /** `synod/cores` with an owner that does only what the manual asks, over a bad network and disks that lose power. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  createMultiPaxos,
-  createRaft,
-  type LogEffect,
-  SynodAcceptor,
-  SynodProposer,
-} from '../../src/standalone/cores.ts';
+import { createMultiPaxos, createRaft, type LogEffect } from '../../src/standalone/cores.ts';
 import { seededRandom } from '../harness/seeded-random.ts';
 
 type Write = Extract<LogEffect, { kind: 'write' }>;
@@ -110,44 +104,4 @@ for (const create of [createRaft, createMultiPaxos]) {
     }
     assert.ok(seen.snapshots > 20 && seen.reads > 200, JSON.stringify(seen));
   });
-
-  test(`${create.name}: wrong storage and wrong arguments are refused`, () => {
-    const options = { id: 7, founders: [7], stored: [] as Uint8Array[], random: seededRandom(1) };
-    const { stored } = options;
-    const core = create(options);
-    assert.equal(core.propose([Uint8Array.of(1)]), 'notLeader');
-    while (stored.length < 4) {
-      core.tick();
-      core.propose([new Uint8Array(0)]);
-      for (const effect of core.drain().filter((one) => one.kind === 'write')) {
-        stored.push(effect.bytes);
-        core.durable(effect.ticket);
-      }
-    }
-    assert.deepEqual(create({ ...options, founders: [1] }).status().voters, [7]);
-    assert.throws(() => create({ ...options, id: 8 }), /belongs to member 7/);
-    assert.throws(
-      () => (create === createRaft ? createMultiPaxos : createRaft)(options),
-      /belongs to member 7/,
-    );
-    assert.throws(() => create({ ...options, stored: stored.toSpliced(1, 1) }), /write 2 is missing/);
-    assert.throws(() => create({ ...options, stored: stored.toReversed() }), /comes after/);
-    assert.throws(() => create({ ...options, stored: [stored[0]!.subarray(0, -1)] }), /whole and in order/);
-    assert.throws(() => create({ ...options, id: 'a' as never }), /whole number/);
-    assert.throws(() => create({ ...options, electionTimeoutTicks: 1 }), /from 2/);
-    assert.throws(() => core.propose(Uint8Array.of(1) as never), /must be a Uint8Array/);
-    assert.throws(() => core.compact(99, Uint8Array.of()), /not applied/);
-    assert.throws(() => core.durable(99), /no write has/);
-    assert.throws(() => core.changeMembers({ voters: [], learners: [] }), /at least one voter/);
-    assert.throws(() => core.receive(1, Uint8Array.of(9)), { name: 'MalformedBytes' });
-  });
 }
-
-test('P2 a restarted proposer of a single decree proposes nothing at the ballot of its earlier life', () => {
-  const first = new SynodProposer({ proposer: 1, acceptorCount: 1, wish: 'tea' });
-  const promise = new SynodAcceptor().receivePrepare(first.prepare())!;
-  assert.equal(first.receivePromise(0, promise)?.value, 'tea');
-  const restarted = new SynodProposer({ proposer: 1, acceptorCount: 1, wish: 'coffee' });
-  restarted.round = first.round;
-  assert.equal(restarted.receivePromise(0, promise), undefined);
-});
