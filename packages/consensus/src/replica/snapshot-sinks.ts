@@ -71,6 +71,7 @@ export class FileSink implements SnapshotSink {
     sealSnapshotFile(this.ports, this.path, (result) => {
       if (this.hasEnded) return;
       if (result.kind === 'sealed') done(result.syncMs);
+      else if (result.kind === 'malformed') this.discard(() => this.ports.failed(result));
       else this.ports.failed(result);
     });
   }
