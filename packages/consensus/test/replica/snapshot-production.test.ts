@@ -15,6 +15,7 @@ import {
   type SnapshotWritten,
   sealSnapshotFile,
 } from '../../src/replica/snapshot-files.ts';
+import { AssertionFailure } from '../../src/vocabulary/assert.ts';
 import { simpleMembership } from '../../src/vocabulary/membership.ts';
 import { epoch, GROUP_ZERO, logIndex, memberId } from '../../src/vocabulary/numbers.ts';
 import { AMPLE_ROOM } from './toy-machine.ts';
@@ -37,12 +38,13 @@ class Bench {
   readonly clock = { nowMs: () => this.ms, defer: (job: () => void) => this.jobs.push(job) };
   taken = 0;
   closes = 0;
+  reports = 0;
   result: ProductionResult | undefined;
   written: SnapshotWritten | undefined;
   /** Duration of reading a piece. */
   pieceMs = 0;
 
-  begin(pieces: number): void {
+  begin(pieces: number, changes: Partial<StateImage> = {}): SnapshotProduction {
     const image: StateImage = {
       index: META.index,
       next: () => {
@@ -53,8 +55,10 @@ class Bench {
       close: () => {
         this.closes++;
       },
+      ...changes,
     };
-    new SnapshotProduction(this, image, META, (result, written) => {
+    return new SnapshotProduction(this, image, META, (result, written) => {
+      this.reports++;
       this.result = result;
       this.written = written;
     });
@@ -156,4 +160,58 @@ test('the reported times are those of encoding and of the last sync', () => {
   assert(bench.result?.kind === 'sealed');
   assert.equal(bench.result.syncMs, 10);
   assert.equal(bench.written.bytes, bench.disk.size(bench.result.path));
+});
+
+test('a file is written in spare time, and its writes do not wait for the syncs on the way', (t) => {
+  const bench = new Bench();
+  const defer = t.mock.method(bench.clock, 'defer');
+  const beginSync = t.mock.fn();
+  Object.assign(bench.clock, {
+    isQuiet: () => false,
+    deferBulk: (step: () => void) => bench.jobs.push(step),
+  });
+  Object.assign(bench.disk, { beginSync });
+  bench.begin((2 * BUSY_SNAPSHOT_BYTES_PER_SYNC) / PIECE_BYTES);
+  bench.settle();
+  assert.deepEqual(
+    [bench.result?.kind, defer.mock.callCount(), beginSync.mock.callCount()],
+    ['sealed', 0, 1],
+  );
+});
+
+test('a failure of any call to the disk ends the production', () => {
+  for (const operation of ['remove', 'create', 'write', 'sync', 'rename'] as const) {
+    const bench = new Bench();
+    bench.disk.failOn(operation, 'failed');
+    bench.begin(1);
+    bench.settle();
+    assert.deepEqual([bench.result?.kind, bench.closes, bench.disk.paths()], ['disk', 1, []], operation);
+  }
+});
+
+test('a production that is given up at any step leaves its image alone, reports once, and removes its part', () => {
+  for (let steps = 0; ; steps++) {
+    const bench = new Bench();
+    const production = bench.begin(10);
+    for (let step = 0; step < steps; step++)
+      if (step % 2 === 0) bench.disk.settleSome(1);
+      else bench.turn();
+    if (production.ended) break;
+    const { taken } = bench;
+    const failure = { kind: 'image', detail: 'given up' } as const;
+    production.end(failure);
+    bench.settle();
+    assert.deepEqual([bench.result, bench.reports, bench.closes, bench.taken], [failure, 1, 1, taken]);
+    assert.deepEqual([production.readableBytes, bench.disk.size(production.path)], [0, undefined]);
+  }
+});
+
+test('a failed assertion in an image is not taken for a failed transfer', () => {
+  const bench = new Bench();
+  bench.begin(1, {
+    next: () => {
+      throw new AssertionFailure('a bug');
+    },
+  });
+  assert.throws(() => bench.settle(), AssertionFailure);
 });
