@@ -58,7 +58,6 @@ export function restoreSnapshot(
     try {
       step();
     } catch (error) {
-      if (!(error instanceof DiskFailure)) throw error;
       failed(toFailure(error));
     }
   };

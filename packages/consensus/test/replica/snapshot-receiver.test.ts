@@ -198,9 +198,13 @@ test('a file that is damaged or does not fit the state is refused, and leaves no
     assert.deepEqual([answers.at(-1), installs, disk.paths()], ['refused 0', [], []]);
 });
 
-test('a large file is synced while it arrives', () => {
+test('a large file is synced while it arrives, but not after each chunk', () => {
   const bench = new Bench().offer({ sizeBytes: GROWING }).settle();
-  bench.chunk(0, new Uint8Array(SNAPSHOT_BYTES_PER_SYNC + 1)).settle();
+  bench
+    .chunk(0)
+    .chunk(10, new Uint8Array(SNAPSHOT_BYTES_PER_SYNC))
+    .chunk(10 + SNAPSHOT_BYTES_PER_SYNC)
+    .settle();
   assert.equal(bench.disk.syncs, 1);
 });
 
@@ -209,6 +213,14 @@ test('a chunk that the disk fails to write is reported, and not acknowledged', (
   bench.disk.failOn('write', 'full');
   bench.transfer();
   assert.deepEqual([bench.answers, bench.failures.map(({ kind }) => kind)], [['receiving 0'], ['full']]);
+});
+
+test('a disk that fails for good during the verification is reported with its first error', () => {
+  const bench = new Bench().offer().settle();
+  bench.disk.failOn('sync', 'failed');
+  bench.disk.failOn('remove', 'denied');
+  bench.chunk(0, FILE).settle();
+  assert.deepEqual([bench.installs, bench.failures.map(({ kind }) => kind)], [[], ['failed']]);
 });
 
 test('a receiver that stops during the verification of a file or a stream installs nothing', () => {
