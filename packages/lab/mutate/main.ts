@@ -1,5 +1,5 @@
 /** `npm run mutate`: plants mechanical bugs in the engine, and names those that no test notices. See docs/internals/mutation.md. */
-import { rmSync } from 'node:fs';
+import { globSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { Command } from 'commander';
@@ -30,8 +30,8 @@ if (options.jobs < 1) command.error('--jobs must be at least 1.');
 
 const trial = new Trial(SOURCE);
 for (const path of command.args)
-  if (!trial.mutants.some(({ file }) => isWithin(file, path)))
-    command.error(`${path} has no mutants. Give a file or a folder of ${relative('.', SOURCE)}.`);
+  if (!globSync('**/*.ts', { cwd: SOURCE }).some((file) => isWithin(file, path)))
+    command.error(`${path} is no file or folder of ${relative('.', SOURCE)}.`);
 const isChosen = ({ file }: { file: string }): boolean =>
   command.args.length === 0 || command.args.some((path) => isWithin(file, path));
 const chosen = trial.mutants.filter(isChosen);
