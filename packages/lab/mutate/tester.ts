@@ -3,6 +3,9 @@ import { Worker } from 'node:worker_threads';
 import type { Job, SurveyedTest } from './test-thread.ts';
 
 const HEAP_MIB = 2048;
+/** Node has no limit for a thread's buffers, so they are watched. */
+const BUFFER_BYTES_MAX = 2 * 2 ** 30;
+const WATCH_MS = 250;
 /** For a loop that passes no mutant's place, and so counts no steps. Generous, because the machine may be busy. */
 const TIME_FACTOR = 10;
 const TIME_EXTRA_MS = 60_000;
@@ -48,8 +51,13 @@ export class Tester {
     });
     const { thread } = this;
     const { promise, resolve, reject } = Promise.withResolvers<Answer>();
-    const ended = (): void => reject(new Error('a test never ended'));
+    const ended = (): void => reject(new Error('a test never ended, or took too much memory'));
     const timer = setTimeout(ended, limitMs);
+    const watch = setInterval(
+      () =>
+        thread.getHeapStatistics().then((heap) => heap.external_memory > BUFFER_BYTES_MAX && ended(), ended),
+      WATCH_MS,
+    );
     thread.on('message', resolve).on('error', reject).on('exit', ended).postMessage(job);
     try {
       return await promise;
@@ -58,6 +66,7 @@ export class Tester {
       throw error;
     } finally {
       clearTimeout(timer);
+      clearInterval(watch);
       thread.off('message', resolve).off('exit', ended).off('error', reject);
     }
   }
