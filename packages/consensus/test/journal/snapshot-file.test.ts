@@ -74,9 +74,10 @@ test('a snapshot file with a flipped bit, or cut anywhere, is refused', () => {
   assert.throws(() => readAll(Buffer.concat([bytes, Uint8Array.of(0)])), MalformedBytes);
 });
 
-test('a later version, an absurd length and a cut are named, and nothing is read for them', () => {
+test('a later version, a changed meta, an absurd length and a cut are named as soon as they are read', () => {
   const bytes = file([Uint8Array.of(1, 2, 3, 4)]);
   assert.throws(() => readAll(bytes.with(4, 2)), /of version 2/);
+  assert.throws(() => readAll(bytes.with(18, 9)), /the header has a wrong checksum/);
   assert.throws(() => readAll(bytes.with(11, 0x7f)), /a meta of \d+ bytes/);
   assert.throws(() => readAll(bytes.with(66, 0x7f)), /a chunk of \d+ bytes/);
   assert.throws(() => readAll(bytes.slice(0, 20)), /ends within its header/);

@@ -166,3 +166,13 @@ test('P16 the slots to recover reach up to the highest value or lost slot of any
     [true, false, false, true],
   );
 });
+
+test('W9 arriving bytes do not overrule a leader that says that it has stepped down', () => {
+  const core = follower();
+  const patience = { electionTimeoutTicks: 0, roundTripTicks: 0, backlogged: [], arrivingFrom: idOf(2) };
+  const effects = Array.from({ length: 8 }, () => {
+    for (const from of [2, 3]) hear(core, from, pollReply(core));
+    return give(core, { kind: 'tick', patience });
+  });
+  assert.notDeepEqual(receivers(effects.flat(), 'prepare'), []);
+});

@@ -180,3 +180,14 @@ test('P5 a write makes only its own slots durable, not those between them', () =
   for (const slot of [1, 2, 4]) writes.began(ticket(1), range(slot));
   assert.deepEqual(writes.completed(ticket(1)), [range(1, 2), range(4)]);
 });
+
+test('W8 a leader that cannot commit gives way only if the others that it hears are a quorum, and says so', () => {
+  const core = leader();
+  lead(core, 10, [2]);
+  propose(core, 'a');
+  makeDurable(core);
+  lead(core, 30, [2]);
+  assert.deepEqual([core.status().role, core.status().hasGivenWay], ['leader', undefined]);
+  lead(core, 12, [2, 3]);
+  assert.deepEqual([core.status().role, core.status().hasGivenWay], ['follower', true]);
+});

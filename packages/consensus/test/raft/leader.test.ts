@@ -100,7 +100,7 @@ test('pitfall 16 a late rejection changes nothing', () => {
 
 test('pitfall 27 a follower that waits for a snapshot gets entries again only when it holds what was trimmed', () => {
   const core = snapshotSender();
-  hear(core, 3, acknowledge(2, 1));
+  assert.deepEqual(hear(core, 3, acknowledge(2, 1)), []);
   assert.equal(progressOf(core, 3).state, 'snapshot');
   hear(core, 3, acknowledge(2, 4));
   assert.equal(progressOf(core, 3).state, 'replicate');
@@ -172,4 +172,17 @@ test('Raft refuses quorums of other sizes than a majority', () => {
   assert.deepEqual(give(core, { kind: 'changeMembership', change: wanted }), [
     { kind: 'changeRejected', reason: 'badQuorum' },
   ]);
+});
+
+test('W8 a leader that gives way says so, and names the voter with the longest log among those that it hears', () => {
+  const core = leaderOf([2, 3, 4, 5], { voters: [1, 2, 3, 4, 5, 6, 7] });
+  propose(core, 2);
+  hear(core, 2, acknowledge(2, 3));
+  hear(core, 4, acknowledge(2, 2));
+  assert.equal(core.status().hasGivenWay, undefined);
+  const effects = Array.from({ length: 14 }, () => {
+    for (const from of [3, 4, 5, 6]) hear(core, from, beatAnswer());
+    return give(core, { kind: 'tick' });
+  });
+  assert.deepEqual([receiversOf(effects.flat(), 'timeoutNow'), core.status().hasGivenWay], [[idOf(4)], true]);
 });

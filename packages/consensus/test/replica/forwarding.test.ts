@@ -80,7 +80,10 @@ test('a feed gets the messages of observers that can be decoded', (t) => {
   const { mock } = t.mock.method(Feed.prototype, 'receive', () => {});
   bench.replica.receive(CHILD, 'feed', Uint8Array.of(99));
   bench.replica.receive(CHILD, 'feed', createFeedCodec().encode(Object.values(MESSAGES)[0]!));
-  assert.equal(mock.callCount(), 1);
+  assert.deepEqual(
+    mock.calls.map((call) => call.arguments[1]),
+    [Object.values(MESSAGES)[0]],
+  );
 });
 
 test('a follower tells its leader of readers once a tick, and only while the log moves', (t) => {
