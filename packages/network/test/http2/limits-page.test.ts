@@ -17,7 +17,7 @@ test('docs/internals/spec/http2.md has a row for every limit', () => {
 });
 
 test('the rules are numbered without gaps', () => {
-  const numbers = [...page.matchAll(/^\| H(\d+) \|/gm)].map((match) => Number(match[1]));
+  const numbers = [...page.matchAll(/^\| HT(\d+) \|/gm)].map((match) => Number(match[1]));
   assert.ok(numbers.length > 10);
   assert.deepEqual(
     numbers,
