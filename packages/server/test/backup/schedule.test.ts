@@ -118,6 +118,8 @@ test('the leader takes backups, keeps some, reports a failure, and its successor
   );
   const failures = await Promise.all(cluster.members.map((member) => metric(member, 'failures_total')));
   assert.ok(Math.max(...failures) >= 1);
+  const tasks = await Promise.all(Array.from(hosts.values(), (host) => host.tasks.list()));
+  assert.ok(tasks.flat().some(({ lastError }) => /not a directory/.test(lastError?.message ?? '')));
 
   rmSync(target);
   await until(async () => !/backup/.test(await problemsAt(follower)));

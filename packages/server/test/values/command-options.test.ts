@@ -161,6 +161,7 @@ test('for files, a snapshot comes before a day of its name, and JavaScript’s f
   const { stdout, stderr } = await at('yesterday');
   assert.equal(stdout, 'content');
   assert.match(stderr, /is read as the snapshot/);
+  assert.match((await at('1609902000')).stderr, /is read as a revision.* write @1609902000/);
   assert.match((await at('2021-01-05 22:00 EST')).stderr, /is a guess\. Write 2021-01-06T03:00:00/);
 });
 

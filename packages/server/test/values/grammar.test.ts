@@ -45,6 +45,7 @@ for (const given of ['by TZ', 'as the browser’s'])
       inBerlin('2027-03-28 02:30'),
       /^2027-03-28T01:30:00Z .* skips .* 2027-03-28T02:30:00\+01:00,/,
     );
+    assert.match(inBerlin('00:10:00'), /^2027-03-28T22:10:00Z .* or "00:10:00 ago"$/);
     assert.match(inBerlin('1M ago'), /^2027-03-28T22:29:00Z M has two meanings/);
     for (const text of ['2026-07-01 12:00 CET', '2027-01-06 12:00 CST'])
       assert.match(inBerlin(text), /not the local one at that time/, text);

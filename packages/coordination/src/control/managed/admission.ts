@@ -102,11 +102,17 @@ export async function askForRole(
   const { knownLeader: leader, service, machine } = cluster;
   const id = service.memberId;
   if (leader === undefined) return;
-  await members.ask(leader, MANAGED.callBack, id).catch(() => {
+  const isReached = await members.ask(leader, MANAGED.callBack, id).then(
+    () => true,
+    () => false,
+  );
+  const listed = machine.directory.member(id);
+  // A member that is being removed needs no role.
+  if (listed === undefined) return;
+  if (!isReached)
     throw new Error(
-      `the leader cannot connect to ${machine.directory.member(id)?.peerUrls}, so this member gets no vote. Open its firewall, or correct --address`,
+      `the leader cannot connect to ${listed.peerUrls}, so this member gets no vote. Open its firewall, or correct --address`,
     );
-  });
   if (votersWanted === undefined)
     await new Promise((complete) => service.promoteMember(id, { complete }, MEMBER_CALLER));
   else await submit(cluster, { module: 'autopilot', kind: 'enlist', id, votersWanted });

@@ -2,7 +2,7 @@
 
 import { NUMBER, numberOf, type Warn, withPlainSigns } from './numbers.ts';
 
-export const DURATION_FORM = 'a duration such as 500ms, 5s, 1h30m or 7d';
+export const DURATION_FORM = 'a duration such as 500ms, 5s, 1h30m or 7d (give months and years in days)';
 
 const UNITS: readonly (readonly [names: RegExp, milliseconds: number])[] = [
   [/^ns$/i, 1e-6],

@@ -4,7 +4,8 @@ import { parseDuration } from './durations.ts';
 import { type Warn, withPlainSigns } from './numbers.ts';
 import { offsetMsAt, offsetMsNamed, offsetMsOf, offsetsNear } from './time-zones.ts';
 
-export const MOMENT_FORM = 'an age ("10m ago") or a time (14:30, "yesterday 9:00", 2027-03-01T12:00Z)';
+export const MOMENT_FORM =
+  'an age ("10m ago", "40 days ago") or a time (14:30, "yesterday 9:00", 2027-03-01T12:00Z)';
 
 export interface ParsedMoment {
   /** Since 1970, whole. */
@@ -38,6 +39,7 @@ const CLOCK = String.raw`(?<hours>\d\d?)(?::|(?<=t\d\d)(?=[z+-]))(?<minutes>[0-5
 /** Go writes an abbreviation after the offset, and JavaScript GMT before it. */
 const ZONE = String.raw`(?:gmt(?=.\d{4}))?(?<offset>[+-](?:[01]\d|2[0-3])(?::?[0-5]\d)?)(?: [a-z]{3,5})?|(?<abbreviation>z|[a-z]{2,5})`;
 const TIME = new RegExp(`^(?:${DAY}(?:[t ]|(?=z?$)))?(?:${CLOCK})?(?: ?(?:${ZONE}))?$`);
+const TIME_OR_INTERVAL = /^([01]\d|2[0-3]):[0-5]\d:[0-5]\d(\.\d+)?$/;
 
 /** Returns the moment, or a sentence on what is wrong with the text. */
 export function parseMoment(given: string, place: MomentPlace): ParsedMoment | string {
@@ -48,6 +50,8 @@ export function parseMoment(given: string, place: MomentPlace): ParsedMoment | s
   const moment = sinceEpoch(text) ?? timeOf(text, place) ?? ageOf(text, place);
   if (moment !== undefined && /\d\s?M\b/.test(given))
     place.warn?.('M has two meanings. Write min, as it is read here, or days for a month');
+  if (TIME_OR_INTERVAL.test(text))
+    place.warn?.(`${text} has two meanings. Write "today ${text}", as it is read here, or "${text} ago"`);
   if (typeof moment === 'string') return `${JSON.stringify(given)} ${moment}`;
   if (moment !== undefined && moment.timeMs >= 0 && moment.timeMs <= TIME_MS_MAX) return moment;
   return `${JSON.stringify(given)} is no moment: give ${MOMENT_FORM}`;

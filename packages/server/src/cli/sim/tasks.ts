@@ -15,6 +15,7 @@ import {
   runWorldSideBySide,
   type SideBySideReport,
   type Table,
+  type TraceFilter,
   type WorldName,
 } from '@synod/simulator';
 import { PLANTED, type SimPlan } from './options.ts';
@@ -42,12 +43,23 @@ export interface Hunt {
 }
 
 /** The options of every world of a plan. */
-function worldOptions(plan: SimPlan): Omit<RunOptions, 'protocol'> {
-  const { members, observers, timing, faults, keep, mutant } = plan;
-  const listener =
-    plan.trace &&
-    filteredTrace(plan.trace, (atMs, text) => process.stdout.write(`${(atMs / 1000).toFixed(6)} ${text}\n`));
+function worldOptions(plan: SimPlan, seen = new Set<string>()): Omit<RunOptions, 'protocol'> {
+  const { members, observers, timing, faults, keep, mutant, trace } = plan;
+  const print =
+    trace &&
+    filteredTrace(trace, (atMs, text) => process.stdout.write(`${(atMs / 1000).toFixed(6)} ${text}\n`));
+  const listener: typeof print =
+    print &&
+    ((atMs, text, subject) => {
+      for (const name of namesOf({ ...subject, groups: subject.group === undefined ? [] : [subject.group] }))
+        seen.add(name);
+      print(atMs, text, subject);
+    });
   return { members, observers, timing, faults, keep, mutant, listener };
+}
+
+function namesOf({ members = [], groups = [] }: TraceFilter): string[] {
+  return [...members.map((place) => `m${place}`), ...groups];
 }
 
 /** A tick that a promise's reaction asks for runs when no reaction is left. */
@@ -59,9 +71,15 @@ export async function runSides(
   seed: number,
   plan: SimPlan,
 ): Promise<SideBySideReport> {
-  return world === undefined
-    ? runSideBySide(seed, plan.protocols, worldOptions(plan))
-    : runWorldSideBySide({ name: world, settle }, seed, plan.protocols, worldOptions(plan));
+  const seen = new Set<string>();
+  const options = worldOptions(plan, seen);
+  const report =
+    world === undefined
+      ? runSideBySide(seed, plan.protocols, options)
+      : await runWorldSideBySide({ name: world, settle }, seed, plan.protocols, options);
+  for (const name of namesOf(plan.trace ?? {}).filter((wanted) => !seen.has(wanted)))
+    process.stderr.write(`Warning: this run has no ${name}. It has ${[...seen].sort().join(', ')}.\n`);
+  return report;
 }
 
 /** `isOver` returns true once the answer is no longer needed. */

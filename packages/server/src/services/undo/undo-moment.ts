@@ -9,7 +9,7 @@ export function undoMomentOf(text: string, place: MomentPlace, listener?: Moment
   if (/^\s*\d{1,15}\s*$/.test(text)) return { position: Number(text) };
   const timeMs = timeMsOfOption(text, place, listener);
   if (timeMs > place.nowMs + SKEW_MS)
-    throw badArguments(`${timeText(timeMs)} is in the future: add a day or a time zone`);
+    throw badArguments(`${timeText(timeMs)} is in the future: check the day and the time zone`);
   return { timeMs };
 }
 
@@ -22,7 +22,7 @@ export async function locate(
   const place = await subject.locate(moment);
   if ((moment.position ?? 0) > place.now)
     throw badArguments(
-      `a plain number is a ${counter}, and the latest is ${place.now}. For an age, add a unit: 10m`,
+      `a plain number is a ${counter}, and the latest is ${place.now}. For an age, add a unit: 10m. For seconds since 1970, put @ in front`,
     );
   return place;
 }

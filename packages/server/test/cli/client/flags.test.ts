@@ -53,7 +53,10 @@ test('errors name the flag', () => {
     ['--rev x', /^--rev takes a whole number, not "x"$/],
     ['--rev 9007199254740993', /^--rev takes a whole number/],
     ['--prefix=maybe', /^--prefix is true or false, not "maybe"$/],
-    ['--dial-timeout 5', /^--dial-timeout takes a duration such as 500ms, 5s, 1h30m or 7d, not "5"$/],
+    [
+      '--dial-timeout 5',
+      /^--dial-timeout takes a duration such as 500ms, 5s, 1h30m or 7d \(give months and years in days\), not "5"$/,
+    ],
   ];
   for (const [line, words] of cases)
     assert.throws(

@@ -81,6 +81,13 @@ test('a seed gives the same trace hash again, and a planted bug prints the comma
   assert.match(wrong.stderr, /Did you mean crash\?/);
 });
 
+test('a filter for a member or group that the run lacks names those that it has', () => {
+  const { stderr } = synod(
+    ...'sim --seed 1 --members 3 --faults none --trace-members m9 --trace-time 0..1'.split(' '),
+  );
+  assert.match(stderr, /has no m9\. It has 0, m0, m1, m2\./);
+});
+
 test('a filter prints the trace of its members and its time', () => {
   const { stdout } = synod(
     ...'sim --seed 1 --members 3 --faults none --trace-members m1 --trace-time 1..2'.split(' '),

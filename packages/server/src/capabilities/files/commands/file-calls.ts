@@ -46,6 +46,8 @@ export async function momentOf(
   const { flags, terminal } = context;
   const [text, nowMs] = [flags.at, Date.now()];
   if (text === '') return undefined;
+  if (/^\d{10}$/.test(text))
+    warnOfMoment(terminal, `${text} is read as a revision. For seconds since 1970, write @${text}`);
   if (/^\d+$/.test(text)) return { revision: Number(text) };
   const moment = parseMoment(text, { nowMs });
   if (/^[a-z][\w.-]*$/i.test(text)) {

@@ -92,7 +92,7 @@ export class BackupSchedule {
     const atMs = host.time.nowMs();
     history.running = { member, doing: 'beginning', share: 0, bytes: 0, writtenBytes: 0 };
     try {
-      const { summary, ...report } = await this.take();
+      const { summary, ...report } = await host.tasks.track('take the scheduled backup', () => this.take());
       const event = { ...eventOfBackup(summary, target), atMs, member, report };
       const isDamaged = report.check !== undefined && report.check.verifiedId !== summary.id;
       await this.record(isDamaged ? { ...event, problem: report.check?.unrestorable?.cause } : event);
