@@ -7,7 +7,7 @@ type Warnings = { warn(message: string): void };
 /** The times are those of the wall clock. */
 export interface TaskRecord {
   readonly task: string;
-  /** Defined while a run is under way. */
+  /** The beginning of the oldest run that is under way. */
   runningSinceMs?: number | undefined;
   lastSuccessMs?: number;
   lastError?: { readonly message: string; readonly atMs: number };
@@ -22,6 +22,8 @@ export class Tasks {
   isStopped = false;
   /** With what cancels the next run of each. */
   private readonly records = new Map<TaskRecord, (() => void) | undefined>();
+  /** The runs under way, oldest first. Those of one task may overlap. */
+  private readonly runs = new Set<{ readonly record: TaskRecord; readonly sinceMs: number }>();
   private readonly clock: WaitClock;
   private readonly log: Warnings;
 
@@ -57,6 +59,7 @@ export class Tasks {
     return () => {
       this.records.get(record)?.();
       this.records.delete(record);
+      this.troubles.delete(task);
     };
   }
 
@@ -94,6 +97,7 @@ export class Tasks {
       this.troubles.delete(task);
     } catch (error) {
       rethrowBug(error);
+      if (!this.records.has(record)) return;
       const message = messageOf(error);
       if (!this.isStopped && this.troubles.get(task) !== message)
         this.log.warn(`could not ${task}: ${message}`);
@@ -102,7 +106,9 @@ export class Tasks {
   }
 
   private async recorded<Result>(record: TaskRecord, work: () => Result): Promise<Awaited<Result>> {
-    record.runningSinceMs = this.clock.wallClockMs();
+    const run = { record, sinceMs: this.clock.wallClockMs() };
+    this.runs.add(run);
+    record.runningSinceMs ??= run.sinceMs;
     try {
       const result = await work();
       record.lastSuccessMs = this.clock.wallClockMs();
@@ -111,7 +117,8 @@ export class Tasks {
       record.lastError = { message: messageOf(error), atMs: this.clock.wallClockMs() };
       throw error;
     } finally {
-      record.runningSinceMs = undefined;
+      this.runs.delete(run);
+      record.runningSinceMs = [...this.runs].find((other) => other.record === record)?.sinceMs;
     }
   }
 }

@@ -65,6 +65,26 @@ test('one task ends alone, also from within its run', async () => {
   assert.deepEqual([(await tasks.list()).length, timers.size], [1, 1]);
 });
 
+test('a run that hangs shows, although later runs of its task end', async () => {
+  const { tasks, sleep, pass } = setUp();
+  const lengthsMs = [35, 1, 100];
+  tasks.every('save', 10, () => sleep(lengthsMs.shift() ?? 1));
+  await pass(25);
+  assert.equal((await tasks.list())[0]!.runningSinceMs, START_MS + 10);
+  await pass(30);
+  assert.equal((await tasks.list())[0]!.runningSinceMs, START_MS + 30);
+});
+
+test('a task that has ended leaves no trouble, even of a run under way', async () => {
+  const { tasks, sleep, pass } = setUp();
+  const end = tasks.every('save', 10, () => sleep(5).then(() => assert.fail('closed')));
+  await pass(22);
+  assert.equal(tasks.troubles.size, 1);
+  end();
+  await pass(10);
+  assert.equal(tasks.troubles.size, 0);
+});
+
 test('a failed assertion in a task stops the member', async () => {
   const { tasks, pass, crashes, warnings } = setUp();
   const bug = new AssertionFailure('a bug');
