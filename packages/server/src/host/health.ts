@@ -64,6 +64,13 @@ export function caveat(problem: string): HealthFinding {
   return { ...warning(problem, ''), isCaveat: true };
 }
 
+/** @param troubles `Tasks.troubles` */
+export function taskFindings(troubles: ReadonlyMap<string, string>): HealthFinding[] {
+  return Array.from(troubles, ([task, reason]) =>
+    warning(`It cannot ${task}: ${reason.replace(/\.$/, '')}.`, 'It tries again by itself.'),
+  );
+}
+
 function finding(severity: HealthFinding['severity']): (problem: string, remedy: string) => HealthFinding {
   return (problem, remedy) => ({ severity, problem, remedy });
 }

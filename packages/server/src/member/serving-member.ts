@@ -41,7 +41,7 @@ import type { GroupParts, SharedSettings } from '../engine/groups/group-parts.ts
 import { HostedGroups } from '../engine/groups/hosted-groups.ts';
 import { MemberGroups } from '../engine/groups/member-groups.ts';
 import type { RunningCapability } from '../host/contract/capability.ts';
-import { degraded, HealthChecks, type HealthFinding } from '../host/health.ts';
+import { degraded, HealthChecks, type HealthFinding, taskFindings } from '../host/health.ts';
 import type { Host, Protocol } from '../host/host.ts';
 import { HttpRoutes } from '../host/http/http-routes.ts';
 import { Listeners } from '../host/listeners.ts';
@@ -300,6 +300,7 @@ export class ServingMember {
       () => this.memory?.findings() ?? [],
       () => this.cloneFindings(),
       () => this.time.findings(),
+      () => taskFindings(host.tasks.troubles),
     );
   }
 

@@ -166,3 +166,14 @@ test('`member remove` outlasts a check that takes longer than --command-timeout'
   );
   assert.match(removed.stdout + removed.stderr, /removed/);
 });
+
+test('a task that fails is a warning until it succeeds', LIMIT, async (t) => {
+  let isFailing = true;
+  const { members } = await TestCluster.started(t, {
+    size: 1,
+    onHost: ({ tasks }) => void tasks.every('tidy up', 10, () => assert.ok(!isFailing, 'no broom')),
+  });
+  await says(members[0]!, 'health', 0, /m1: It cannot tidy up: no broom\./);
+  isFailing = false;
+  await until(async () => !(await synod(members[0]!, 'health')).stdout.includes('tidy up'));
+});

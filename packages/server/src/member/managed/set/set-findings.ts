@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import type { MemberFacts } from '@synod/coordination';
 import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
 import { listText } from '@synod/dashboard/text/quantities.ts';
-import { type HealthFinding, warning } from '../../../host/health.ts';
+import { type HealthFinding, taskFindings, warning } from '../../../host/health.ts';
 import { capabilitiesIn, firstSettings } from '../cluster-settings.ts';
 import type { ManagedMemberParts } from '../managed-member.ts';
 import type { MemberSet } from './member-set.ts';
@@ -20,8 +20,7 @@ export function* ownFindings(
   { home, given }: SetParts,
   troubles: ReadonlyMap<string, string>,
 ): Generator<HealthFinding> {
-  for (const [task, reason] of troubles)
-    yield warning(`It cannot ${task}: ${reason.replace(/\.$/, '')}.`, 'It tries again by itself.');
+  yield* taskFindings(troubles);
   const { consensus } = home.record;
   if ((given.flags.get('consensus')?.text ?? consensus) !== consensus)
     yield warning(

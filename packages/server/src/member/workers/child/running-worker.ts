@@ -19,7 +19,7 @@ import { collectGarbage, memoryUse } from '../../../base/runtime/memory-use.ts';
 import { HostedGroups } from '../../../engine/groups/hosted-groups.ts';
 import type { CallChannel, LocalCalls } from '../../../engine/threads/call-channel.ts';
 import type { Capability, RunningCapability } from '../../../host/contract/capability.ts';
-import { HealthChecks } from '../../../host/health.ts';
+import { HealthChecks, taskFindings } from '../../../host/health.ts';
 import type { BasicHost, Protocol } from '../../../host/host.ts';
 import { Listeners } from '../../../host/listeners.ts';
 import { Loads } from '../../../host/loads.ts';
@@ -170,7 +170,8 @@ export class RunningWorker {
       ownCall: (id, call) => this.calls.answer(id, call),
       hangUp: (id) => this.calls.hangUp(id),
       route: (path) => this.routes.answer(path),
-      ownFindings: (triesWrites) => findingsOf(host.checks.ofMember, triesWrites),
+      ownFindings: (triesWrites) =>
+        findingsOf([...host.checks.ofMember, () => taskFindings(host.tasks.troubles)], triesWrites),
       health: (name, without) => capabilities.get(name)?.health?.(without) ?? [],
       isServed: (name) => capabilities.has(name) && (capabilities.get(name)!.isServed?.() ?? true),
       async metrics(labels) {
