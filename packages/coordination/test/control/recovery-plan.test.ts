@@ -50,3 +50,23 @@ test('RC5 a second run does not begin a group that the first has begun at anothe
   assert.equal(planWith({ ...group, copy: { position } }).groups[1]?.outcome, 'kept');
   assert.match(planWith().obstacles.join(), /^y has not caught up/);
 });
+
+test('RC9 a plan names the removal that it takes back, and is refused if group 0 goes on from a release that cannot', () => {
+  const memberships = [
+    { voters: ['v', 'w', 'x', 'y', 'z'], outgoingVoters: [], learners: [], learnersNext: [] },
+  ];
+  const reportOf = (id: string, lastIndex: number, more: object) => {
+    const position = { epoch: 1, lastIndex, lastEpoch: 1, memberships, epochStarts: [] };
+    const groups = [{ name: '', number: 0, founders: [], hosts: [], copy: { position } }];
+    return { id, name: id, appliedIndex: 1, members: [], groups, ...more };
+  };
+  const planWith = (lastIndex: number, ofWitness: object, reinstates: string | null = 'y') =>
+    planRecovery([reportOf('y', 5, { reinstates }), reportOf('w', lastIndex, ofWitness)] as never, {
+      rules: RAFT_SURVIVORS,
+      givenUp: [],
+    });
+  for (const { reinstated, obstacles } of [planWith(9, { reinstates: 'y' }), planWith(2, {})])
+    assert.deepEqual([reinstated, obstacles], ['y', []]);
+  assert.match(planWith(9, {}).obstacles.join(), /^Only y can still serve.* Upgrade w, or stop it/);
+  assert.deepEqual(planWith(9, {}, null).obstacles, []);
+});

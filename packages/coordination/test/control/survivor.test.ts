@@ -33,7 +33,11 @@ function changingLeader(next: ReturnType<typeof votersOf>) {
       }),
     },
     ports: {
-      cluster: { service: { memberId: SELF }, membersChanged() {} },
+      cluster: {
+        service: { memberId: SELF },
+        machine: { directory: { list: () => [] } },
+        membersChanged() {},
+      },
       copies: { refresh() {}, catchUp: () => true, copies: () => [{ name: GROUP.name, status }] },
       members: { serve: ({ name }: { name: string }, answer: () => unknown) => answers.set(name, answer) },
       log: { warn() {} },

@@ -24,6 +24,7 @@ for (const protocol of PROTOCOLS)
 
     const recovered = await synod([m1], 'recover', '--yes');
     assert.equal(recovered.code, 0, recovered.stderr);
+    assert.match(recovered.stdout, /m1 was being removed\. It stays a member/);
     m1.reconnect();
     assert.deepEqual(await persistently(() => namesAt(m1)), ['m1']);
     await restart(m1);

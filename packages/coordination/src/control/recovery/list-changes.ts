@@ -58,7 +58,8 @@ export async function dismissLost(ports: ControlPorts, record: RecoveryRecord): 
  */
 async function reinstate(ports: ControlPorts, record: RecoveryRecord): Promise<boolean> {
   const { cluster: member, log } = ports;
-  for (let host = toReinstate(member, record); host !== undefined; host = toReinstate(member, record)) {
+  const next = () => toReinstate(member, (id) => !record.isLost(id));
+  for (let host = next(); host !== undefined; host = next()) {
     const outcome = await attempt(ports, { module: 'namespaces', kind: 'listHost', host });
     if (outcome === 'stopped') return false;
     if (outcome === 'done')
@@ -70,12 +71,13 @@ async function reinstate(ports: ControlPorts, record: RecoveryRecord): Promise<b
   return true;
 }
 
-function toReinstate(
+/** The survivor whose removal a recovery must take back, if there is one. */
+export function toReinstate(
   { machine, service }: CoordinationMember,
-  record: RecoveryRecord,
+  isSurvivor: (id: string) => boolean,
 ): MemberFacts | undefined {
   const { directory, clusterVersion } = machine;
-  const survives = ({ id }: MemberFacts): boolean => !record.isLost(id);
+  const survives = ({ id }: MemberFacts): boolean => isSurvivor(id);
   const servesClients = ({ clientUrls }: MemberFacts): boolean => clientUrls.length > 0;
   const staying = directory.list().filter(survives);
   if (staying.length === directory.list().length || staying.some(servesClients)) return undefined;

@@ -18,6 +18,8 @@ export interface SurvivorReport extends NamedMember {
   readonly appliedIndex: number;
   /** Its list of members, with the removed ones that a group may still need. */
   readonly members: readonly NamedMember[];
+  /** The survivor whose removal it would take back (RC9). Undefined: its release cannot do that. */
+  readonly reinstates?: string | null;
   /** Group 0 first. */
   readonly groups: readonly (ReportedGroup & { readonly copy: GroupCopy })[];
 }
@@ -43,6 +45,8 @@ export interface GroupCopy {
 export interface RecoveryPlan {
   readonly survivors: readonly NamedMember[];
   readonly lost: readonly NamedMember[];
+  /** The name of a survivor that was being removed, and stays (RC9). */
+  readonly reinstated?: string | undefined;
   readonly groups: readonly GroupPlan[];
   /** Why nothing may be done, each with its remedy. */
   readonly obstacles: readonly string[];
@@ -79,18 +83,37 @@ export function planRecovery(reports: readonly SurvivorReport[], options: PlanOp
   const unknown = options.givenUp.filter(
     (given) => !groups.some(({ group }) => group.number > 0 && group.name === given),
   );
+  const { reinstated, obstacle } = reinstatement(groups[0], reports);
   return {
     survivors: reports.map(({ id, name }) => ({ id, name })),
     lost: [...known].map(([id, name]) => ({ id, name })),
+    reinstated,
     groups,
     obstacles: [
-      ...groups.flatMap(({ obstacle }) => obstacle ?? []),
+      ...(obstacle === undefined ? [] : [obstacle]),
+      ...groups.flatMap((group) => group.obstacle ?? []),
       ...laggardsIn(groups, reports).map(
         (name) =>
           `${name} has not caught up with group 0, and so cannot tell which data it has. Run synod recover again. If this stays, stop ${name}.`,
       ),
       ...unknown.map((name) => `The cluster has no group ${name} to give up.`),
     ],
+  };
+}
+
+/** RC9: the survivor that goes on with group 0 takes the removal back, so its release must be able to. */
+function reinstatement(
+  first: GroupPlan | undefined,
+  reports: readonly SurvivorReport[],
+): { reinstated?: string; obstacle?: string } {
+  const able = reports.filter(({ reinstates }) => reinstates !== undefined);
+  if (first?.outcome !== 'forced' || able.length === 0) return {};
+  const reinstated = reports.find(({ id }) => id === newestOf(able).reinstates)?.name;
+  if (reinstated === undefined) return {};
+  const from = reports[first.from]!;
+  if (able.includes(from)) return { reinstated };
+  return {
+    obstacle: `Only ${reinstated} can still serve clients, and it was being removed. ${from.name} would go on with group 0, and its release cannot take a removal back. Upgrade ${from.name}, or stop it to go on without it.`,
   };
 }
 

@@ -3,7 +3,7 @@
 import { assert, type Membership, type ReplicaStatus } from '@synod/consensus';
 import { type ControlPorts, catchUp } from '../ports.ts';
 import { question } from '../questions.ts';
-import { nextDismissal } from './list-changes.ts';
+import { nextDismissal, toReinstate } from './list-changes.ts';
 import { OutdatedJournals } from './outdated-journals.ts';
 import type { OwnCopies } from './own-copies.ts';
 import {
@@ -99,11 +99,13 @@ export class Survivor {
   }
 
   private async report(ofOthers: readonly ReportedGroup[] = []): Promise<LiveReport> {
-    const { copies, connectedPeers } = this.parts;
+    const { copies, connectedPeers, ports } = this.parts;
     const working = await this.workingGroups();
     this.refuseIfBusy();
     const report = copies.report((group) => this.copyOf(group, working.has(group.name)), ofOthers);
-    return { ...report, reaches: connectedPeers(), run: this.run };
+    const reaches = connectedPeers();
+    const reinstated = toReinstate(ports.cluster, (id) => id === report.id || reaches.includes(id));
+    return { ...report, reaches, run: this.run, reinstates: reinstated?.id ?? null };
   }
 
   /** A group that works is not held up by reading its journal. */

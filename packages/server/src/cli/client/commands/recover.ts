@@ -99,7 +99,7 @@ async function runningElsewhere({ client }: Context, { survivors }: RecoveryPlan
   );
 }
 
-function describe(context: Context, { survivors, lost, groups }: RecoveryPlan): string[] {
+function describe(context: Context, { survivors, lost, reinstated, groups }: RecoveryPlan): string[] {
   const names = (members: readonly NamedMember[]): string =>
     members.map(({ id, name }) => name || id).join(', ');
   const rows = groups.map((one) => [
@@ -126,6 +126,9 @@ function describe(context: Context, { survivors, lost, groups }: RecoveryPlan): 
   if (!groups.some(isForced)) return lines;
   return [
     ...lines,
+    ...(reinstated === undefined
+      ? []
+      : [`${reinstated} was being removed. It stays a member, because the recovery needs it.`]),
     'What may be lost:',
     ...groups.flatMap(({ group, copies, outcome }) => {
       const lastIndex = Math.max(...copies.map(({ position }) => position?.lastIndex ?? 0));
