@@ -133,8 +133,8 @@ test('mistakes get their cause', async () => {
   await fails('ls none', /none: the bucket does not exist/);
   await fails('bucket Big', /lower-case/);
   await fails('bucket small --quota lots', /--quota takes/);
-  await fails('ls small --at 3weeks', /--at takes/);
-  await fails('ls small --at 2026-02-30', /--at takes/);
+  await fails('ls small --at 3months', /is no moment: give an age/);
+  await fails('ls small --at 2026-02-30', /there is no day 2026-02-30/);
   await fails('ls s3://small', /BUCKET\/KEY, not/);
   await fails('cp a b', /files:BUCKET/);
   await fails(`cp ${directory}/none files:small/`, /no such file/);

@@ -47,7 +47,8 @@ test('the printed command replays the failure of a world', () => {
   const failing = sim('--seed 1 --faults crash --mutant ttl-counts-half');
   assert.equal(failing.status, 1);
   const words =
-    /npm run sim -- (--world consul .*)\n$/.exec(failing.stdout)?.[1] ?? assert.fail(failing.stdout);
+    /npm run sim -- (--world consul .*)\nTo read .*\n$/.exec(failing.stdout)?.[1] ??
+    assert.fail(failing.stdout);
   const { failure } = jsonLines(sim(`${words} --json`).stdout)[0];
   assert.ok(failing.stdout.includes(failure.message), failure.message);
 });
