@@ -23,6 +23,7 @@ const LARGE = {
 };
 const OBSERVERS_A_CLIENT = 100;
 const TREE_CLIENTS = 2;
+const LAST_PING_MS = 1_000;
 const TRIAL_WRITERS = 50;
 /** Short enough that the leader forgets an observer during the faults. */
 const BRIEFLY_KEPT_MS = 9_000;
@@ -80,7 +81,8 @@ function runTrials(world: World, random: SeededRandom) {
   const { observers, members, network } = world;
   const trials = new TreeTrials(world);
   const { electionTimeoutTicks } = world.shape;
-  world.runUntil(network.allArrivedMs);
+  // A ping that a fault has held back raises the timeouts only when its answer has come, and a tick has passed.
+  world.runUntil(network.allArrivedMs + LAST_PING_MS);
   trials.demand('W4', 120_000, () => {
     const slow = observers.find(({ life }) => life?.replica.electionTimeoutTicks !== electionTimeoutTicks);
     return slow && `m${slow.place} keeps a longer election timeout`;
