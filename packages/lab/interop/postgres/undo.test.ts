@@ -162,7 +162,7 @@ test('PG16 B9 every moment between scheduled backups can be reached', OPTIONS, a
   const a = await write(cluster, "create table notes as select 'a' as note");
   const b = await write(cluster, "insert into notes values ('b')");
   await outrunArchive(cluster);
-  assert.match(await notesAt(cluster, a), /^a .*from the backup/, 'a backup and the held WAL are joined');
+  assert.match(await notesAt(cluster, a), /^a .*from the backup/s, 'a backup and the held WAL are joined');
 
   const recruit = await cluster.equip(await base.recruit('m4'));
   recruit.addFlags('--backup-target=');
