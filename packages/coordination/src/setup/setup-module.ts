@@ -60,10 +60,11 @@ export interface SecretRotation {
 }
 
 /** Whether the old credentials of applications still count. */
-export function isInGrace(rotation: SecretRotation | undefined): boolean {
-  return (
-    rotation?.hasGrace === true && ROTATION_STAGES.indexOf(rotation.stage) <= ROTATION_STAGES.indexOf('grace')
-  );
+export function isInGrace({
+  stage = 'done',
+  hasGrace = false,
+}: Partial<Pick<SecretRotation, 'stage' | 'hasGrace'>> = {}): boolean {
+  return hasGrace && ROTATION_STAGES.indexOf(stage) <= ROTATION_STAGES.indexOf('grace');
 }
 
 export const TOKEN_ROLES = ['voter', 'agent', 'observer'] as const;

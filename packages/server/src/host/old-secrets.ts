@@ -6,6 +6,8 @@ export interface Revocation {
   readonly keyId: string;
   /** Whose old secrets must stop working. Undefined: only list what is left. */
   readonly revokes?: 'superusers' | 'applications' | undefined;
+  /** Another member has answered for this capability, so what the members share has been changed. */
+  readonly isDoneElsewhere?: boolean;
 }
 
 /** Something that a rotation leaves to the operator. */

@@ -1,21 +1,24 @@
 /** `synod secrets` on real members. The drill `stolen-disk` has the other ports, PostgreSQL and the load. */
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { get } from 'node:https';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect, type TLSSocket } from 'node:tls';
+import { shortAnswerTo } from '@synod/network/http1/short-answer.ts';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { persistently, until } from '@synod/network/test/until.ts';
 import { OPCODE } from '../../src/capabilities/zookeeper/records/opcodes.ts';
 import { REQUESTS } from '../../src/capabilities/zookeeper/records/records.ts';
 import { canOpen, issue } from '../../src/member/managed/authority.ts';
 import { MemberHome } from '../../src/member/managed/member-home.ts';
+import { MISSED_PATH } from '../../src/member/managed/missed-secrets.ts';
 import { FrameClient } from '../capabilities/zookeeper/frame-client.ts';
 import { run } from '../cli/client/recorded-terminal.ts';
 import { SynodProcess } from '../cli/synod-process.ts';
 import { ManagedMachine, variablesIn } from './machines.ts';
 
-const LONG = { timeout: 300_000 };
+const LONG = { timeout: 600_000 };
 
 function socketTo({ address, directory }: ManagedMachine, port: number): TLSSocket {
   return connect({ host: address, port, ca: readFileSync(join(directory, 'authority.pem')) });
@@ -115,6 +118,10 @@ test(
     assert.match((await m1.attempt('health')).stdout, /rotation of secrets is unfinished/);
     assert.match(await m1.refusal('secrets status', shop), /needs the root role/);
     assert.match(await m1.refusal('authority rotate'), /unfinished/);
+    assert.match(
+      await m1.refusal(`secrets rotate --file=${m1.root}/root.env`),
+      /nothing was replaced.*secrets finish/,
+    );
     assert.doesNotMatch(await m1.synod('token list'), /\dT\d/);
     assert.ok(await hasSession());
     assert.ok(await logInToZooKeeper(socketTo(m1, port!), `root:${password}`));
@@ -157,10 +164,48 @@ test(
       );
     });
 
+    await t.test('MC17 the pending secret of an earlier run does not pass for a new rotation', async () => {
+      for (const flags of ['', ' --now']) {
+        const lost = m1.admin;
+        writeFileSync(`${m1.root}/root.env.pending`, `${lost['SYNOD_PASSWORD']}\n`);
+        await m1.synod(`secrets rotate --file=${m1.root}/root.env${flags}`);
+        assert.deepEqual([await acceptedOf([lost]), await acceptedOf([m1.admin])], [0, 1]);
+      }
+    });
+
+    await t.test(
+      'MC17 of two rotations at once, the loser learns where the new credentials are',
+      async () => {
+        const line = `secrets rotate --now --file=${m1.root}/root.env`;
+        const ends = await Promise.all([m1.attempt(line), m1.attempt(line)]);
+        assert.deepEqual(ends.map(({ code }) => code).sort(), [0, 1]);
+        assert.match(
+          ends.find(({ code }) => code === 1)!.stderr,
+          /another rotation has replaced.*admin\.env/,
+        );
+        assert.equal(await acceptedOf([variablesIn(`${m1.root}/root.env`)]), 1);
+      },
+    );
+
+    await t.test('MC17 root may rotate with a certificate, or with a password that stays', async () => {
+      await m1.synod('user add boss:chosen');
+      await m1.synod('user grant-role boss root');
+      const { ETCDCTL_ENDPOINTS = '', ETCDCTL_CACERT = '' } = m1.admin;
+      await credentials(m1, 'boss', 'boss');
+      for (const [name, login] of Object.entries({
+        certificate: { ETCDCTL_CERT: `${m1.root}/boss.pem`, ETCDCTL_KEY: `${m1.root}/boss.pem` },
+        password: { ETCDCTL_USER: 'boss:chosen' },
+      })) {
+        const environment = { ETCDCTL_ENDPOINTS, ETCDCTL_CACERT, ...login };
+        await m1.synod(`secrets rotate --now --file=${m1.root}/by-${name}.env`, environment);
+        assert.equal(await acceptedOf([environment]), Number(name === 'password'));
+      }
+    });
+
     await t.test('applications that can run programs on a member get no time', async () => {
       await m1.synod('config set consul-script-checks true');
       assert.match(
-        await m1.refusal(`secrets rotate --file=${m1.root}/root.env`),
+        await m1.refusal(`secrets rotate --file=${m1.root}/last.env`),
         /consul-script-checks.*--now/,
       );
     });
@@ -168,7 +213,7 @@ test(
 );
 
 test(
-  'MC14 a killed command locks nobody out, and only the machines that run get the new key',
+  'MC14 MC16 a killed command locks nobody out, and a machine that was down needs the new key or a token',
   LONG,
   async (t) => {
     const start = async (name: string, ...words: [string, ...string[]]) =>
@@ -203,7 +248,7 @@ test(
     assert.equal(existsSync(`${file}.pending`), false);
     assert.deepEqual(
       [m1, m2, o1, m3].map((one) => keyOf(one).trim().split('\n').length),
-      [2, 2, 2, 1],
+      [3, 3, 3, 1],
     );
     assert.match((await m1.attempt('health')).stdout, /2 of 3: m1 m2/);
 
@@ -219,10 +264,32 @@ test(
       return /is at m1, m2, o1\..*absent member m3.*absent observer o2/s.test(status);
     });
 
-    await m3.kill();
-    await m3.start('join', await m1.synod('token create', root));
+    // The old disk has run all this time, and what it can fetch is sealed.
+    const sealed = await shortAnswerTo(
+      get(`https://${m1.address}:${m1.port}${MISSED_PATH}?1`, { rejectUnauthorized: false, agent: false }),
+      Infinity,
+    );
+    assert.match(sealed.text, /^v1(\.[\w-]+){3}$/);
+    assert.equal(keyOf(m3).trim().split('\n').length, 1);
+    await m2.kill();
+    await m1.kill();
+    await m1.spawn('init').line(/"msg":"started"/);
+    await until(async () =>
+      /no leader.*copy cluster\.key from the data directory of m1 into that of m3/s.test(
+        (await m1.attempt('health', root)).stdout,
+      ),
+    );
+    copyFileSync(join(m1.directory, 'cluster.key'), join(m3.directory, 'cluster.key'));
+    await persistently(() => m1.synod('put shade dark', root));
+
+    await until(async () =>
+      /is at m1, m3, o1\./.test(await persistently(() => m1.synod('secrets status', root))),
+    );
+    await m1.synod(`secrets rotate --now --file=${file}`, root);
+    Object.assign(root, variablesIn(file));
+    await m2.start('join', await m1.synod('token create', root));
     await o2.start('join', await m1.synod('token create --role observer', root));
-    for (const { address, port } of [m3, o1, o2]) {
+    for (const { address, port } of [m2, m3, o1, o2]) {
       const there = { ...root, ETCDCTL_ENDPOINTS: `https://${address}:${port}` };
       assert.equal(await persistently(() => m1.synod('get colour --print-value-only', there)), 'green');
     }

@@ -26,7 +26,9 @@ test('a set of three', NEEDS_LOOPBACKS, async (t) => {
   await t.test('MS3: of two members that are asked to stop, one waits for the other', () => turns(set));
   await t.test('MS3: all members stop at once, and start with another command line', () => otherLine(set));
   await t.test('MS4, MS5: the set grows, shrinks and grows', () => resize(set));
-  await t.test('MS2: a rotation of secrets ends the old key', () => rotation(set));
+  await t.test('MS2, MC16: a rotation of secrets ends the old key, and the new one needs no quorum', () =>
+    rotation(set),
+  );
   await t.test('all addresses change', () => move(set));
   await t.test('MS5: a restore that was killed at its end begins again', () => restore(set));
   assert.equal(await first.synod('get kept --print-value-only'), 'yes');
@@ -154,9 +156,12 @@ async function rotation(set: TestSet): Promise<void> {
   const refusal = await fourth!.refusedStart('join', stale, `--data-dir=${set.path('other')}`);
   assert.match(refusal, /cluster\.key is not the newest/);
 
+  // Three of the four are needed.
+  await third!.kill();
   set.spawn(3);
   copyFileSync(join(first!.directory, 'cluster.key'), set.keyFile);
   await set.untilReady(3);
+  await set.start(2);
   await set.members();
   await set.loseDisk(2);
   writeFileSync(set.path('old-key'), oldKey);

@@ -60,7 +60,7 @@ export async function runManaged(command: 'init' | 'join', givenArguments: reado
     noteFlags(home, line, log.warn);
     const hint = config.observe
       ? `not ready yet. Unless it copies data, check that a majority runs at ${config.observe.urls}. If the members have moved or the CA or the secrets were rotated while this observer was away, run \`synod join\` with a new token`
-      : `not ready yet. Unless it copies data, check that a majority runs, that it reaches this member at ${config.advertisePeerUrls}, and that no copy of this data directory runs elsewhere. If the secrets were rotated while it was down, run \`synod join\` with a new token. If all addresses have changed, run \`synod join\` with a new token, --address and --update-peer-urls`;
+      : `not ready yet. Unless it copies data, check that a majority runs, that it reaches this member at ${config.advertisePeerUrls}, and that no copy of this data directory runs elsewhere. If the secrets were rotated while it was down, copy the cluster.key of a member that has the new one to ${home.files.clusterKey}. If all addresses have changed, run \`synod join\` with a new token, --address and --update-peer-urls`;
     const slow = setTimeout(() => log.warn(hint), SLOW_JOIN_MS).unref();
     void member.ready.then(async () => {
       clearTimeout(slow);

@@ -1,6 +1,12 @@
 /** `synod secrets`: begins and ends a rotation of secrets, and waits for the members, which do the work. */
 import { resolve } from 'node:path';
 import { CallFailure } from '@synod/client/call-failure.ts';
+import { ControlRefusal } from '@synod/coordination/control/ports.ts';
+import {
+  FinishCommand,
+  type RootCalls,
+  RotateCommand,
+} from '@synod/coordination/control/rotation/rotation-command.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { pathWithHome } from '../../base/flags/home-path.ts';
@@ -12,8 +18,7 @@ import { booleanFlag, textFlag } from '../../terminal/commands/flags.ts';
 import { callService, firstWord, type OwnContext, report } from '../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 import { alignedRows, shellWord } from '../../terminal/process/help-layout.ts';
-import { POLL_MS, STANDSTILL_MS_MAX } from './cluster-call.ts';
-import { RootLogin } from './root-login.ts';
+import { RootLogin, troubleOf } from './root-login.ts';
 
 const NO_WORDS = { min: 0, max: 0 };
 
@@ -32,7 +37,7 @@ See docs/operate/secrets.md`;
 export const secretsRotate = clientCommand({
   usage: '[options]',
   description:
-    'Replaces cluster.key, both CAs and root’s credentials at once. Applications keep working until `synod secrets finish`. A member that is down needs a new token afterwards. If the command is interrupted, run it again. See docs/operate/secrets.md.',
+    'Replaces cluster.key, both CAs and root’s credentials at once. Applications keep working until `synod secrets finish`. It ends by trying the old credentials. A member that is down needs a copy of the new cluster.key afterwards. If the command is interrupted, run it again. See docs/operate/secrets.md.',
   flags: {
     now: booleanFlag('also revoke the credentials of applications at once'),
     file: textFlag(
@@ -44,21 +49,28 @@ export const secretsRotate = clientCommand({
     firstWord(context, 'no argument', NO_WORDS);
     const { flags, terminal } = context;
     const login = new RootLogin(context, resolve(pathWithHome(flags.file || 'root.env')));
+    const tell = (text: string): void => terminal.error(`${text}\n`);
+    let file: string | undefined;
+    const command = new RotateCommand({
+      pollUntil,
+      troubleOf,
+      tell,
+      as: (secret) => callsOf(login.contextOf(secret)),
+      pending: login.pending,
+      drawSecret: () => login.drawSecret(),
+      oldLoginWorks: (secret) => login.oldLoginWorks(secret),
+      async save(secret) {
+        file = await login.save(secret, flags.file !== '');
+        tell(`Root has new credentials. Load them with: . ${shellWord(file)}`);
+      },
+    });
     try {
-      const signIn = () => login.signIn(stageOf);
-      const { stage = 'done' } = await (login.hasPendingSecret ? patiently(signIn) : signIn());
-      if (stage === 'done' && !login.isNew) await begin(login, !flags.now);
-      else
-        terminal.error(
-          'Continuing the last rotation. If a disk was lost since it began, finish it, and rotate again.\n',
-        );
-      const file = login.isNew ? await patiently(() => login.save(flags.file !== '')) : undefined;
-      if (file !== undefined)
-        terminal.error(`Root has new credentials. Load them with: . ${shellWord(file)}\n`);
-      await (flags.now ? finish : untilSettled)(login.context);
-      const code = await patiently(() => showStatus(login.context, file));
-      if (login.isNew) login.forgetPending();
+      await command.rotate(!flags.now);
+      const code = await command.patiently(() => showStatus(login.contextOf(command.secret), file));
+      command.forgetPending();
       return code;
+    } catch (error) {
+      return failWith(error);
     } finally {
       login.close();
     }
@@ -84,59 +96,25 @@ export const secretsFinish = clientCommand({
   examples: ['synod secrets finish'],
   async run(context) {
     firstWord(context, 'no argument', NO_WORDS);
-    if ((await stageOf(context)).stage === undefined)
-      throw new CommandFailure(EXIT_FAILED, 'no rotation has begun: run `synod secrets rotate`');
-    await finish(context);
+    await new FinishCommand({ pollUntil, troubleOf, as: () => callsOf(context) }).finish().catch(failWith);
     return showStatus(context);
   },
 });
 
-async function begin(login: RootLogin, hasGrace: boolean): Promise<void> {
-  const isFirstRun = !login.hasPendingSecret;
-  try {
-    await callService(login.context, SECRET_CALLS, 'rotate', { rootSecret: login.drawSecret(), hasGrace });
-  } catch (error) {
-    if (!(error instanceof CallFailure)) throw error;
-    if (error.status.code !== STATUS.failedPrecondition)
-      throw new CommandFailure(
-        EXIT_FAILED,
-        `${error.message}. The rotation may have begun: run the same command again`,
-      );
-    if (isFirstRun) login.forgetPending();
-    throw error;
-  }
-  await patiently(async () => (await login.signIn(stageOf)) && (login.isNew || undefined));
-}
-
-async function finish(context: OwnContext): Promise<void> {
-  await patiently(() => callService(context, SECRET_CALLS, 'finish', {}));
-  await untilSettled(context);
-}
-
-async function untilSettled(context: OwnContext): Promise<void> {
-  let now = await patiently(() => stageOf(context));
-  while (now.stage !== 'done' && !(now.stage === 'grace' && now.hasGrace)) {
-    const before = now.stage;
-    now = await patiently(() => stageOf(context).then((next) => (next.stage === before ? undefined : next)));
-  }
-}
-
-/** Repeats until there is a result. Calls fail for a moment while the members take the new key and renew their links. */
-async function patiently<Result>(attempt: () => Promise<Result | undefined>): Promise<Result> {
-  let cause = '';
-  const look = () => {
-    cause = '';
-    return attempt().catch((error): undefined => {
-      if (!(error instanceof CallFailure)) throw error;
-      cause = ` (${error.message})`;
-    });
+function callsOf(context: OwnContext): RootCalls {
+  return {
+    stage: () => stageOf(context),
+    rotate: (wanted) => callService(context, SECRET_CALLS, 'rotate', wanted),
+    finish: () => callService(context, SECRET_CALLS, 'finish', {}),
+    async leftInGrace() {
+      const { secrets } = await callService(context, SECRET_CALLS, 'list', {});
+      return secrets.flatMap(({ state, owner }) => (state === 'inGrace' ? owner : []));
+    },
   };
-  const result = await pollUntil(look, { everyMs: POLL_MS, timeoutMs: STANDSTILL_MS_MAX });
-  if (result !== undefined) return result;
-  throw new CommandFailure(
-    EXIT_FAILED,
-    `the rotation makes no progress${cause}. Mend what \`synod health\` reports, and run the same command again`,
-  );
+}
+
+function failWith(error: unknown): never {
+  throw error instanceof ControlRefusal ? new CommandFailure(EXIT_FAILED, error.message) : error;
 }
 
 async function stageOf(context: OwnContext) {

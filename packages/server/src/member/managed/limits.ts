@@ -40,8 +40,3 @@ export const SET_SIZE_MAX = 64;
 export const VOTERS_MAX = 7;
 /** An election and a restart must fit into the silence after which autopilot removes a member. */
 export const DEAD_AFTER_MS_MIN = 5_000;
-
-/** A member keeps the keys of so many rotations that have not begun. */
-export const OFFERED_KEYS_MAX = 8;
-/** A rotation waits this long for a member that has the new key and has fallen silent. Meanwhile the old disk is still a member. */
-export const SILENT_HOLDER_MS = 30_000;

@@ -9,6 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { StartProof } from '@synod/coordination/control/managed/restart-turn.ts';
 import { RollingSettings, settingsOfStart } from '@synod/coordination/control/managed/rolling-settings.ts';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
+import type { MemberKeys } from '@synod/coordination/control/rotation/member-keys.ts';
 import { listText } from '@synod/coordination/order/list-text.ts';
 import {
   type ClusterSettings,
@@ -28,6 +29,7 @@ import { degraded, type HealthFinding, warning } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
 import { answered } from '../../host/own-calls.ts';
 import { read } from '../../host/service-calls.ts';
+import { currentPassphrases } from '../../services/access-keys/secret-seal.ts';
 import { AUTHORITY_PATH, pinOf } from '../../services/joining/join-token.ts';
 import type { MemberTuning, RunningMember } from '../running-member.ts';
 import { startMember } from '../start-member.ts';
@@ -37,7 +39,8 @@ import { autopilotSettings } from './cluster-settings.ts';
 import { AUTHORITY_WARNING_MS, UPKEEP_MS } from './limits.ts';
 import { conflictsOf, equipMachine, type ManagedStart, managedConfig } from './managed-config.ts';
 import { type MemberHome, writeIfChanged } from './member-home.ts';
-import { rotationFindings, takeKey, usersInGrace, writeNotices } from './member-secrets.ts';
+import { memberKeys, rotationFindings, writeNotices } from './member-secrets.ts';
+import { askForMissedSecrets } from './missed-secrets.ts';
 import { OwnCertificates } from './own-certificates.ts';
 import { type ManagedRole, takeRole } from './roles.ts';
 import { adminKey, adminText, secureCluster } from './root-account.ts';
@@ -70,6 +73,8 @@ export class ManagedMember {
   readonly settings: RollingSettings;
   private member!: RunningMember;
   private role!: ManagedRole;
+  /** Undefined until the first start has its state. */
+  private keys: MemberKeys | undefined;
   private readonly tasks: Tasks;
   private restarting: Promise<unknown> | undefined;
 
@@ -125,6 +130,17 @@ export class ManagedMember {
       'go on with the rotation of secrets',
       UPKEEP_MS,
       () => this.isServing && this.role.rotate(),
+    );
+    this.tasks.repeat('get the secrets of a rotation that it has missed', UPKEEP_MS, () =>
+      this.catchUpWithRotation(async () => currentPassphrases(this.host.config.accessKeyPassphrases)[0]),
+    );
+  }
+
+  /** As `MemberKeys.catchUp`. */
+  async catchUpWithRotation(newestKey: () => Promise<string | undefined>): Promise<void> {
+    const { host, control, parts } = this;
+    await this.keys?.catchUp(newestKey, (key) =>
+      askForMissedSecrets(host, parts.home, control.ports.cluster.machine.directory.list(), key),
     );
   }
 
@@ -195,11 +211,13 @@ export class ManagedMember {
     const { home, given, tuning } = this.parts;
     this.host = host;
     this.control = control;
+    this.keys = memberKeys(host, control.ports, home);
     this.role = takeRole({
       capabilities: this.capabilities,
       host,
       control,
       home,
+      keys: this.keys,
       admitsByKey: given.isOfSet === true,
       settings: () => autopilotSettings(this.newestSettings),
       turns: this.settings.turns,
@@ -224,14 +242,16 @@ export class ManagedMember {
 
   private async follow(): Promise<void> {
     const { host, role } = this;
+    const keys = this.keys!;
     if (!role.knowsSetup()) return this.readiness.resolve();
     const setup = answered(await read(host.service, setupModule, false, (state) => state.setup!));
     const {
       home,
       given: { embed },
     } = this.parts;
-    if (setup !== this.settings.seen) await takeKey(host, home, setup);
-    const commonNames = await usersInGrace(host, home, setup);
+    if (setup !== this.settings.seen) await role.takeKey(setup);
+    const commonNames = await keys.usersInGrace(setup);
+    if (keys.isOutdated(setup)) return;
     // An application's reads must not pause, so its observer takes new settings at its next start.
     if (embed && setup !== this.settings.seen) this.adopt(setup);
     this.settings.see(setup);

@@ -7,6 +7,10 @@ import { Autopilot, type AutopilotSettings } from '@synod/coordination/control/m
 import { isObserversTurn, type RestartTurns } from '@synod/coordination/control/managed/restart-turn.ts';
 import { MANAGED, TRIAL_MS } from '@synod/coordination/control/managed/standings.ts';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
+import { FETCH_KEYS, type MemberKeys } from '@synod/coordination/control/rotation/member-keys.ts';
+import { RotationSteps } from '@synod/coordination/control/rotation/rotation-steps.ts';
+import type { ClusterSetup } from '@synod/coordination/setup/setup-module.ts';
+import { NOTICE_POLL_MS } from '@synod/network/tls/limits.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { membersOf } from '../../host/health.ts';
 import type { Host } from '../../host/host.ts';
@@ -15,9 +19,10 @@ import { AutopilotService } from './autopilot-service.ts';
 import { clusterActions } from './cluster-calls.ts';
 import { CLUSTER_CALLS, JOIN_CALLS, SECRET_CALLS } from './declared-calls.ts';
 import { joinActions } from './join-calls.ts';
+import { OBSERVER_REPORT_MS } from './limits.ts';
 import type { MemberHome } from './member-home.ts';
-import { serveKeys } from './member-secrets.ts';
-import { RotationSteps } from './rotation-steps.ts';
+import { serveMissedSecrets } from './missed-secrets.ts';
+import { askParts } from './revocations.ts';
 
 export interface ManagedRole {
   /** False: its state may have an older setup than a token has brought. */
@@ -25,6 +30,8 @@ export interface ManagedRole {
   /** Resolves to whether it has its place in the cluster. Call it often, and never twice at once. */
   takePlace(): Promise<boolean>;
   steer(): Promise<void>;
+  /** As `MemberKeys.take`. */
+  takeKey(setup: ClusterSetup): Promise<void>;
   /** Takes the next step of a rotation of secrets. */
   rotate(): Promise<void>;
   isTurnToRestart(version: number): Promise<boolean>;
@@ -37,6 +44,7 @@ interface RoleParts {
   readonly host: Host;
   readonly control: MemberControl;
   readonly home: MemberHome;
+  readonly keys: MemberKeys;
   /** Whether `cluster.key` counts as a join token. */
   readonly admitsByKey: boolean;
   readonly settings: () => AutopilotSettings;
@@ -52,6 +60,7 @@ function memberRole({
   host,
   control,
   home,
+  keys,
   admitsByKey,
   settings,
   turns,
@@ -61,10 +70,27 @@ function memberRole({
   const { observe } = new AutopilotService(host, settings, spareCount);
   const autopilot = new Autopilot({ ...control, settings, observe });
   const parts = { capabilities, host, ports, home };
-  const rotation = new RotationSteps(parts);
-  serveKeys(host, home, capabilities);
+  const rotation = new RotationSteps({
+    ...keys.parts,
+    observersMs: () =>
+      host.observers.roster.size > 0 ? OBSERVER_REPORT_MS * host.service.distanceFactor : 0,
+    closingMs: 2 * NOTICE_POLL_MS,
+    async revokeElsewhere(members, revoking) {
+      const { troubles } = await askParts(parts, members, revoking);
+      if (troubles.length > 0) throw new Error(troubles.join('; '));
+    },
+  });
+  const own = host.config.capabilities;
+  keys.serve(() =>
+    capabilities
+      .map(({ name, managed }) => (name in own ? managed?.objectToGrace?.(own[name]) : undefined))
+      .find(Boolean),
+  );
+  serveMissedSecrets(host, home);
   host.calls.serve(CLUSTER_CALLS, () => clusterActions(parts));
-  host.calls.serve(SECRET_CALLS, async () => (await import('./secret-calls.ts')).secretActions(parts));
+  host.calls.serve(SECRET_CALLS, async () =>
+    (await import('./secret-calls.ts')).secretActions(parts, rotation),
+  );
   host.calls.serve(JOIN_CALLS, () => joinActions(host, control, admitsByKey));
   return {
     knowsSetup: () => true,
@@ -73,6 +99,7 @@ function memberRole({
       return !host.service.isLearner;
     },
     steer: () => autopilot.steer(),
+    takeKey: (setup) => keys.take(setup),
     rotate: () => rotation.advance(),
     isTurnToRestart: (version) => turns.isTurnForSettings(control, version),
     restartText:
@@ -80,7 +107,7 @@ function memberRole({
   };
 }
 
-function observerRole({ host, control, home }: RoleParts): ManagedRole {
+function observerRole({ host, control, home, keys }: RoleParts): ManagedRole {
   const { uplink } = host.health;
   const passUp = (call: OwnCall) => uplink.call(call, TRIAL_MS);
   host.calls.passOn(CLUSTER_CALLS, passUp);
@@ -96,6 +123,7 @@ function observerRole({ host, control, home }: RoleParts): ManagedRole {
       return true;
     },
     steer: async () => {},
+    takeKey: (setup) => keys.take(setup, () => uplink.ask(FETCH_KEYS, {})),
     rotate: async () => {},
     isTurnToRestart: (version) =>
       isObserversTurn(control.ports, version, () => uplink.ask(MANAGED.standings, {})),

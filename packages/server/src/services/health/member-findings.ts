@@ -72,7 +72,7 @@ function unreachable(survey: Survey, { id, name, peerUrls }: SurveyedMember): He
   if (refused !== undefined)
     return degraded(
       `${name} answers at ${addresses}, but ${refused.name} gets no link to it: ${refused.report!.refusals![id]}.`,
-      `Read the log of ${name}, and compare its clock and its certificates with those of the others. If it was down during \`synod secrets rotate\`, start it with \`synod join\` and a new token.`,
+      `Read the log of ${name}, and compare its clock and its certificates with those of the others. If it was down during \`synod secrets rotate\`, copy cluster.key from the data directory of ${refused.name} into that of ${name}, unless its disk was the lost one.`,
     );
   if (hearing.length === 0)
     return degraded(`${name} cannot be reached.`, `Start ${name}, or repair the network to ${addresses}.`);

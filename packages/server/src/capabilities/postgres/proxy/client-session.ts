@@ -78,6 +78,10 @@ export class ProxiedSession {
     if ((hasOldPassword && isGraceOver) || (current !== undefined && salt !== current)) this.end(REVOKED);
   }
 
+  endForRotation(): void {
+    this.end(new SqlFailure(SQL_STATE.shutdown, 'the secrets of the cluster were rotated. Connect again'));
+  }
+
   /** This member has no leader. The primary may soon give this session up, and grant its lock to another. */
   abandonIfLocking(): void {
     if (this.tracker.mayHoldLock && this.upstream?.reign !== undefined) this.lost();

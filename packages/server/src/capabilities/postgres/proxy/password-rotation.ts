@@ -48,6 +48,8 @@ type RoleRow = [role: string, quotedRole: string, verifier: string, isPrivileged
 export class PasswordRotation {
   private readonly host: BasicHost;
   private state: SetupState | undefined;
+  /** The last revocation for which it has ended all sessions. */
+  private endedFor = '';
 
   constructor(host: BasicHost) {
     this.host = host;
@@ -63,8 +65,15 @@ export class PasswordRotation {
   async oldSecrets(
     supervisor: Supervisor | undefined,
     sessions: Iterable<ProxiedSession>,
-    { keyId, revokes }: Revocation,
+    { keyId, revokes, isDoneElsewhere }: Revocation,
   ): Promise<OldSecret[]> {
+    if (supervisor?.standby === undefined && isDoneElsewhere) {
+      // Without a server, it cannot tell which sessions have an old password.
+      if (revokes === undefined || this.endedFor === `${keyId} ${revokes}`) return [];
+      this.endedFor = `${keyId} ${revokes}`;
+      for (const session of sessions) session.endForRotation();
+      return [];
+    }
     if (supervisor?.standby === undefined || this.state?.setup?.rotation?.keyId !== keyId)
       throw new Error('PostgreSQL is not ready. See `synod postgres status`');
     const { initialPassword = [] } = supervisor.parts.archive.state.database ?? {};

@@ -196,7 +196,9 @@ export class SetMember implements SetPortAnswers {
     const { set, home, log } = this.parts;
     if (this.member.host?.service.hasLeader !== false) return;
     const [passphrase] = await set.passphrases();
+    await this.member.catchUpWithRotation(async () => passphrase);
     if (passphrase === undefined || home.passphrases.includes(passphrase)) return;
+    // Members of earlier releases hand the secrets out only for a token, and only with a quorum.
     const placeOf = (number: number) => ({ ...home.record, address: set.addressOf(number) });
     const hail = async (number: number) => ({ ...(await greet(placeOf(number), passphrase)), number });
     const heard = await greetOthers({ number: set.number, greet: hail }, await set.size());

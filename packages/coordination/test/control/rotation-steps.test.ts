@@ -1,9 +1,8 @@
 /** When a rotation of secrets may go on without a member. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { StandingMember } from '@synod/coordination/control/managed/standings.ts';
-import { SILENT_HOLDER_MS } from '../../src/member/managed/limits.ts';
-import { readyMembers } from '../../src/member/managed/rotation-steps.ts';
+import type { StandingMember } from '../../src/control/managed/standings.ts';
+import { readyMembers, SILENT_HOLDER_MS } from '../../src/control/rotation/rotation-steps.ts';
 
 /** The members a, b, c and the spare d report these versions, or are silent. The stage has the version 2. */
 function ready(versions: readonly (number | undefined)[], holders: string, waitedMs = 0): string {
