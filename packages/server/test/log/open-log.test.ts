@@ -87,11 +87,15 @@ test('a file that cannot be opened is an error at the start', (context) => {
   assert.throws(() => openLog({ level: 'info', format: 'json', outputs: [join(path, 'no', 'x')] }), /ENOENT/);
 });
 
-test('no line has the password of a URL', (context) => {
+test('no line has the password of a URL or a connection string', (context) => {
   const path = join(directory(context), 'log');
   withLog(
     { level: 'info', format: 'json', outputs: [path] },
-    `const url = 'http://ann:s3cret@host'; log.warn(url, { url, urls: [url] });`,
+    `const url = 'http://ann:s3cret@host'; log.warn(url, { url, urls: [url], check: { url } });
+     log.warn("host=h password=s3cret user=u", { setting: "a.b='password=''my s3cret'' port=1'" });`,
   );
-  assert.equal(readFileSync(path, 'utf8').match(/ann:\*{3}@host/g)?.length, 3);
+  const text = readFileSync(path, 'utf8');
+  assert.equal(text.match(/ann:\*{3}@host/g)?.length, 4);
+  assert.match(text, /host=h password=\*{3} user=u/);
+  assert.doesNotMatch(text, /s3cret/);
 });

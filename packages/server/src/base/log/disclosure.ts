@@ -3,6 +3,8 @@
 /** A password may have an unescaped `@` or `/`. So it reaches to the last `@` before a blank or the next URL. */
 const AFTER_USER = /(:\/\/[^\s:/]{0,256}:)(?:(?!:\/\/)\S)*@/g;
 const IN_QUERY = /([?&](?:\w*password|token)=)[^\s&"']+/gi;
+/** As in `host=db password=secret` or `password='a secret'`. */
+const IN_CONNECTION_STRING = /((?<![\w?&-])(?:ssl)?password=)(?:'+(?:[^'\\]|\\.)*'*|[^\s"']+)/g;
 
 const HIDDEN = '(hidden)';
 const TEXT_LENGTH_MAX = 2_000;
@@ -41,7 +43,7 @@ export function disclosed(value: unknown, publicFields: RegExp, field = '', dept
   );
 }
 
-/** Hides the passwords in the URLs of a message. Such a URL may be malformed, which is often what the message is about. */
+/** Hides the passwords in the URLs and connection strings of a message. Such a URL may be malformed, which is often what the message is about. */
 export function withoutPasswords(text: string): string {
-  return text.replace(AFTER_USER, '$1***@').replace(IN_QUERY, '$1***');
+  return text.replace(AFTER_USER, '$1***@').replace(IN_QUERY, '$1***').replace(IN_CONNECTION_STRING, '$1***');
 }

@@ -54,6 +54,7 @@ export function openLog(config: LogConfig): Log {
 function withoutPasswordsIn(facts: Record<string, unknown>): Record<string, unknown> {
   const hidden = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(hidden);
+    if (value?.constructor === Object) return withoutPasswordsIn(value as Record<string, unknown>);
     return typeof value === 'string' ? withoutPasswords(value) : value;
   };
   return Object.fromEntries(Object.entries(facts).map(([name, value]) => [name, hidden(value)]));

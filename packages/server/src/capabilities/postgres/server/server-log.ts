@@ -1,11 +1,16 @@
-/** Puts clients' addresses into PostgreSQL's log. The server sees only the member, and calls every client `[local]`. */
+/** Passes PostgreSQL's log on, without passwords and with clients' addresses. The server sees only the member, and calls every client `[local]`. */
 import type { Socket } from 'node:net';
 import { QUESTION_MS } from '../settings/limits.ts';
 import { MessageScanner } from '../wire/message-scanner.ts';
 import { ANSWER, readFailure, type StartupRequest } from '../wire/messages.ts';
+import { HIDDEN, withoutSqlPasswords } from './log-passwords.ts';
 
 const DEFAULT_PREFIX = '[%p] %q%u@%d from %r ';
 const SEVERITY = /(DEBUG|INFO|NOTICE|WARNING|ERROR|LOG|FATAL|PANIC|DETAIL|HINT|QUERY|CONTEXT|STATEMENT): {2}/;
+/** These go on with the report of the line before. */
+const FURTHER_PART = /^(DETAIL|HINT|QUERY|CONTEXT|STATEMENT):/;
+/** The server writes a report at once, so it is whole after this silence. */
+const REPORT_END_MS = 20;
 
 export class ServerLog {
   /** For `log_line_prefix`. A line that names a client also has the process id, by which the client is found. */
@@ -13,6 +18,9 @@ export class ServerLog {
   private readonly printed: (line: string) => void;
   /** By the id of their process. */
   private readonly addresses = new Map<number, { readonly text: string }>();
+  /** The parts of the last report, which is not printed yet. A text may have several lines. */
+  private readonly report: { readonly prefix: string; text: string }[] = [];
+  private readonly silence = setTimeout(() => this.flush(), REPORT_END_MS).unref();
 
   constructor(printed: (line: string) => void, prefix = DEFAULT_PREFIX) {
     this.printed = printed;
@@ -20,10 +28,27 @@ export class ServerLog {
   }
 
   print(line: string): void {
-    const address = this.addresses.get(Number(/\[(\d+)\]/.exec(line)?.[1]));
-    const at = line.indexOf('[local]');
-    const isInPrefix = at >= 0 && at < line.search(SEVERITY);
-    this.printed(address !== undefined && isInPrefix ? line.replace('[local]', address.text) : line);
+    this.silence.refresh();
+    if (line.startsWith('\t')) {
+      const part = this.report.at(-1);
+      if (part !== undefined) part.text += `\n${line}`;
+      // Only the beginning of its statement could tell whether this line has a password.
+      else this.printed(`\t${HIDDEN}`);
+      return;
+    }
+    const at = Math.max(0, line.search(SEVERITY));
+    const [prefix, text] = [line.slice(0, at), line.slice(at)];
+    if (!FURTHER_PART.test(text)) this.flush();
+    const address = this.addresses.get(Number(/\[(\d+)\]/.exec(prefix)?.[1]));
+    this.report.push({ prefix: prefix.replace('[local]', address?.text ?? '[local]'), text });
+  }
+
+  /** Prints the last report now. */
+  flush(): void {
+    const parts = this.report.splice(0);
+    const texts = withoutSqlPasswords(parts.map(({ text }) => text));
+    for (const [at, { prefix }] of parts.entries())
+      for (const line of `${prefix}${texts[at]}`.split('\n')) this.printed(line);
   }
 
   /** Watches a login, whose answers name the session's process. Leaves the socket paused. */

@@ -112,6 +112,7 @@ export class ServerProcess {
       this.takesConnections ||= line.includes('ready to accept');
       this.log.print(line);
     });
+    this.child.once('exit', () => this.log.flush()).once('close', () => this.log.flush());
     this.closed = new Promise((resolve) => this.child.once('close', resolve));
     this.ended = new Promise((resolve) => {
       const end = (how: string): void => {
