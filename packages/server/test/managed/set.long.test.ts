@@ -5,9 +5,10 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSyn
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { NEEDS_LOOPBACKS } from '@synod/network/test/system-needs.ts';
-import { persistently } from '@synod/network/test/until.ts';
+import { persistently, until } from '@synod/network/test/until.ts';
 import { tokenOfKey } from '../../src/member/managed/set/set-port.ts';
 import { parseJoinToken } from '../../src/services/joining/join-token.ts';
+import { run } from '../cli/client/recorded-terminal.ts';
 import { SynodProcess } from '../cli/synod-process.ts';
 import { addressPattern, TestSet } from './set-machines.ts';
 
@@ -18,7 +19,9 @@ test('a set of three', NEEDS_LOOPBACKS, async (t) => {
   set.flags = ['--consensus=paxos', `--root-password-file=${set.path('password')}`, '--max-txn-ops=7'];
   await set.start(0, 1, 2);
   await first.synod('put kept yes');
-  await t.test('root has the password of the file', () => rootPassword(set));
+  await t.test('MS7: root has the password of the file, and loses only that with the file', () =>
+    rootPassword(set),
+  );
   await t.test('a command in a container finds the credentials', async (inner) => {
     const environment = { SYNOD_CREDENTIALS: join(first.directory, 'admin.env') };
     await new SynodProcess(inner, ['get', 'kept'], environment).line(/^yes$/);
@@ -67,6 +70,25 @@ async function rootPassword(set: TestSet): Promise<void> {
   writeFileSync(set.path('password'), 'second');
   await persistently(() => first.synod('get kept', signIn('second')));
   assert.match(await first.refusal('get kept', signIn('first password')), /authentication failed/);
+  const isFiled = ({ directory }: { directory: string }) =>
+    readFileSync(join(directory, 'setup.json'), 'utf8').includes('filedRootPassword');
+  const removeFile = async (): Promise<void> => {
+    rmSync(set.path('password'));
+    await until(() => !set.machines.slice(0, 3).some(isFiled));
+  };
+  await removeFile();
+  assert.match(await first.refusal('get kept', signIn('second')), /authentication failed/);
+
+  writeFileSync(set.path('password'), 'third');
+  await until(() => set.machines.slice(0, 3).every(isFiled));
+  await set.stop(2);
+  rmSync(set.path('password'));
+  await until(() => !set.machines.slice(0, 2).some(isFiled));
+  const byHand = { environment: first.admin, stdin: 'by hand' };
+  assert.equal((await run(['user', 'passwd', 'root', '--interactive=false'], byHand)).code, 0);
+  await set.start(2);
+  await until(() => !isFiled(set.machines[2]!));
+  await first.synod('get kept', signIn('by hand'));
 }
 
 async function turns(set: TestSet): Promise<void> {

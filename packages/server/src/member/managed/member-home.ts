@@ -35,6 +35,8 @@ export interface HomeRecord extends MemberPlace {
   readonly restoredFrom?: string | undefined;
   /** Only in a set. `left`: it ran until the cluster had taken over all its data. */
   readonly removal?: 'left' | 'removed';
+  /** Only in a set: a digest of root's password hash, when this member last found the password in `--root-password-file`. */
+  readonly filedRootPassword?: string | undefined;
   readonly proof?: StartProof;
   /** Secret. Keys for rotations that may yet begin. */
   readonly offeredKeys?: readonly string[] | undefined;

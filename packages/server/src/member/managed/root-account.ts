@@ -22,9 +22,8 @@ export async function secureCluster({ service, passwords }: Host, setup: Cluster
   const change = async (command: AuthCommand) =>
     answered(await submit(service, authModule, command, MEMBER_CALLER));
   if (auth.user(ROOT) === undefined) {
-    // Nobody learns this password. A user without any could never get one.
     const passwordHash = await new Promise<string | undefined>((done) =>
-      passwords.hash(randomBytes(24).toString('hex'), done),
+      passwords.hash(unknownPassword(), done),
     );
     await change({ module: 'auth', kind: 'addUser', user: ROOT, passwordHash });
   }
@@ -34,6 +33,11 @@ export async function secureCluster({ service, passwords }: Host, setup: Cluster
   answered(
     await submit(service, setupModule, { module: 'setup', kind: 'replaceSetup', setup }, MEMBER_CALLER),
   );
+}
+
+/** Nobody learns this password. A user without any could never get one. */
+export function unknownPassword(): string {
+  return randomBytes(24).toString('hex');
 }
 
 /** The leader makes one if there is none, so to delete the key replaces it. Undefined: there is none yet. */

@@ -86,6 +86,7 @@ export class SetMember implements SetPortAnswers {
     );
     tasks.repeat('follow the size of the set', SET_LOOK_MS, () => this.followSize());
     tasks.repeat('keep the secrets of the set current', UPKEEP_MS, () => this.keepSecrets());
+    tasks.repeat('follow --root-password-file', SET_LOOK_MS, () => this.followPasswordFile());
     tasks.repeat('get the new secrets of the cluster', SET_LOOK_MS, () => this.catchUpWithRotation());
   }
 
@@ -169,21 +170,29 @@ export class SetMember implements SetPortAnswers {
   }
 
   /** A new cluster gives out no credentials until it has a second voter. So no client's write is on the founder's disk alone (MS1). */
+  private get givesCredentials(): boolean {
+    return this.leads && (this.members.filter(({ isLearner }) => !isLearner).length > 1 || this.size === 1);
+  }
+
+  private async followPasswordFile(): Promise<void> {
+    const { home, rootPasswordFile } = this.parts;
+    const { host } = this.member;
+    if (this.isServing && host.service.hasLeader)
+      await followRootPassword({ host, home }, rootPasswordFile, this.givesCredentials);
+  }
+
   private async keepSecrets(): Promise<void> {
-    const { set, home, log, given, rootPasswordFile } = this.parts;
-    if (!this.leads) return;
+    const { set, home, log, given } = this.parts;
+    if (!this.givesCredentials) return;
     const facts = [home.record.setup, readFileSync(home.files.admin, 'utf8')];
     const { handedOver } = this;
     const isRecent = handedOver !== undefined && performance.now() - handedOver.atMs < SET_SECRETS_MS;
     if (isRecent && isDeepStrictEqual(facts, handedOver.facts)) return;
-    if (this.members.filter(({ isLearner }) => !isLearner).length === 1 && this.size !== 1) return;
     const { host } = this.member;
     if (set.keyFile === undefined) await set.keepPassphrases(home.passphrases);
     const parts = { host, home, capabilities: given.sources.capabilities };
     if (set.statefulSet !== undefined && (await fillAdminSecret(parts, set.statefulSet)))
       log.info(`put root’s credentials into the Secret ${set.statefulSet.name}-admin`);
-    if (rootPasswordFile !== undefined && (await followRootPassword(host, rootPasswordFile)))
-      log.info('gave root the password of --root-password-file');
     if (set.keyFile !== undefined && (await set.passphrases())[0] !== home.passphrases[0])
       throw new Error(
         `${set.keyFile} begins with another line than the cluster’s key, so no new machine can join. Copy ${home.files.clusterKey} into that file or its Secret`,

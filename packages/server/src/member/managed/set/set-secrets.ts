@@ -1,15 +1,15 @@
-/** What the leader of a set does with secrets: it hands the cluster's to the platform, and takes root's password from there. */
+/** What a set does with secrets: it hands the cluster's to the platform, and takes root's password from there. */
+import { hash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { parseEnv } from 'node:util';
 import { MEMBER_CALLER } from '@synod/coordination';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import { onlyLineOf } from '@synod/network/files/file-text.ts';
-import type { Host } from '../../../host/host.ts';
 import { answered } from '../../../host/own-calls.ts';
 import { read, submit } from '../../../host/service-calls.ts';
 import type { ClusterParts } from '../cluster-calls.ts';
-import { adminKey, adminText } from '../root-account.ts';
+import { adminKey, adminText, unknownPassword } from '../root-account.ts';
 import type { StatefulSet } from './stateful-set.ts';
 
 export const CA_NAME = 'ca.crt';
@@ -34,17 +34,42 @@ export async function fillAdminSecret(
   });
 }
 
-/** Resolves to whether root's password has changed. A missing file changes nothing. */
-export async function followRootPassword({ service, passwords }: Host, file: string): Promise<boolean> {
-  if (!existsSync(file)) return false;
+/**
+ * Root has the password of the file, and loses it with the file (MS7). Only a member that has found this very password in its own
+ * file revokes it. So a password that an operator has set stays, and so does one whose file has not reached this member yet.
+ * @param mayGive whether this member is the one that sets the password
+ */
+export async function followRootPassword(
+  { host: { service, passwords, log }, home }: Pick<ClusterParts, 'host' | 'home'>,
+  file: string | undefined,
+  mayGive: boolean,
+): Promise<void> {
+  const hasFile = file !== undefined && existsSync(file);
+  if (!hasFile && home.record.filedRootPassword === undefined) return;
+  const stored = answered(await read(service, authModule, true, (auth) => auth.user(ROOT)?.passwordHash));
+  const change = async (password: string): Promise<string> => {
+    const passwordHash = await new Promise<string | undefined>((done) => passwords.hash(password, done));
+    if (passwordHash === undefined) throw new Error('too many passwords wait to be checked');
+    const command = { module: 'auth', kind: 'changePassword', user: ROOT, passwordHash } as const;
+    answered(await submit(service, authModule, command, MEMBER_CALLER));
+    return passwordHash;
+  };
+  const digestOf = (passwordHash = ''): string => hash('sha256', passwordHash);
+  if (!hasFile) {
+    if (home.record.filedRootPassword === digestOf(stored)) {
+      await change(unknownPassword());
+      log.info('revoked root’s password, because --root-password-file is gone');
+    }
+    return home.update({ filedRootPassword: undefined });
+  }
   const password = onlyLineOf(readFileSync(file));
   if (!password) throw new Error(`${file} must have the password as its only line`);
-  const hash = answered(await read(service, authModule, true, (auth) => auth.user(ROOT)?.passwordHash));
-  const attempt = { user: ROOT, password, address: undefined };
-  if ((await passwords.verify(attempt, hash)) !== false) return false;
-  const passwordHash = await new Promise<string | undefined>((done) => passwords.hash(password, done));
-  if (passwordHash === undefined) return false;
-  const command = { module: 'auth', kind: 'changePassword', user: ROOT, passwordHash } as const;
-  answered(await submit(service, authModule, command, MEMBER_CALLER));
-  return true;
+  const matches = await passwords
+    .withoutLoginKeys()
+    .verify({ user: ROOT, password, address: undefined }, stored);
+  if (matches) home.update({ filedRootPassword: digestOf(stored) });
+  else if (matches === false && mayGive) {
+    home.update({ filedRootPassword: digestOf(await change(password)) });
+    log.info('gave root the password of --root-password-file');
+  }
 }
