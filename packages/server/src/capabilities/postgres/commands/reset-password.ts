@@ -3,9 +3,11 @@
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { newestHome } from '../log/database-group.ts';
 import { SOCKET } from '../server/server-directory.ts';
 import { MEMBER_SESSION } from '../server/server-process.ts';
+import { STALL_MS } from '../settings/limits.ts';
 import { OPENING } from '../wire/messages.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
 
@@ -19,7 +21,16 @@ export async function resetPassword({ dataDir }: { readonly dataDir: string }): 
     if ((await connection.value('select pg_is_in_recovery()')) === 't')
       throw new Error('this member is a standby. Run the command at the others: one of them is the primary');
     const password = randomBytes(16).toString('hex');
-    await connection.query(`alter role postgres login password '${password}' valid until 'infinity'`);
+    // This session does not pass the gate, so its commit must wait for a quorum itself.
+    await connection.query('set synchronous_commit = on');
+    const change = connection.query(
+      `alter role postgres login password '${password}' valid until 'infinity'`,
+    );
+    await withTimeout(change, STALL_MS, 'the commit').catch(({ message }: Error) => {
+      throw new Error(
+        `the new password is not confirmed (${message}). See "synod health", and run this again`,
+      );
+    });
     console.log(password);
   } finally {
     connection.close();
