@@ -1,4 +1,4 @@
-/** What a rotation of secrets asks the parts of a member that have accounts or sessions of their own. */
+/** What a rotation of secrets and the deletion of a user ask the parts of a member that have accounts or sessions of their own. */
 import { question } from '@synod/coordination/control/questions.ts';
 
 /** A step of `synod secrets rotate`. It is repeated until it succeeds, and every member that is asked has the new key. */
@@ -22,4 +22,14 @@ export const REVOCATION_MS = 60_000;
 
 export function secretsQuestion(capability: string) {
   return question<Revocation, OldSecret[]>(`old-secrets-${capability}`, REVOCATION_MS);
+}
+
+/** What a member has made of a deleted user's account. `chosen`: its password is from no credentials file, so it stays. `down`: no server runs there. */
+export type LoginEnd = 'none' | 'ended' | 'chosen' | 'waiting' | 'down';
+
+export const LOGIN_END_MS = 10_000;
+
+/** The input is the user's name. */
+export function loginEndQuestion(capability: string) {
+  return question<string, LoginEnd>(`end-login-${capability}`, LOGIN_END_MS);
 }

@@ -126,6 +126,15 @@ async function credentials(machine: ManagedMachine): Promise<void> {
     (await post(machine, 5, '/api/v1/visit', {}, { 'synod-token': atPage.token })).status,
   ];
   assert.deepEqual(await statuses(), [200, 200]);
+  await machine.synod('user add late:word');
+  const { keyId } = JSON.parse(
+    await machine.synod(`user credentials late --file=${machine.root}/late.env -w json`),
+  );
+  const passwd = await runInProcess(['user', 'passwd', 'late'], {
+    environment: machine.admin,
+    secrets: ['a', 'a'],
+  });
+  assert.match(passwd.stderr, new RegExp(`credentials files stay valid.*${keyId}`));
   await machine.synod(`access-key delete ${one['AWS_ACCESS_KEY_ID']}`);
   assert.deepEqual(await statuses(), [401, 401]);
   assert.match(await machine.refusal('get shop/a', one), /authentication failed/);

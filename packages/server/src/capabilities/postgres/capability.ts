@@ -40,6 +40,11 @@ export const postgres: Capability<PostgresSettings> = {
   lostByRemoval: 'all databases and roles of PostgreSQL',
   managed: {
     hasOwnSecrets: true,
+    logins: {
+      noun: 'PostgreSQL role',
+      howToEnd: (role) =>
+        `In psql: alter role "${role.replaceAll('"', '""')}" password null; select pg_terminate_backend(pid) from pg_stat_activity where usename = '${role.replaceAll("'", "''")}'`,
+    },
     flags: (secretFile) => ({ 'postgres-password-file': secretFile }),
     equip: async (settings) => (await import('./commands/install.ts')).equip(settings),
     variables: driverVariables,

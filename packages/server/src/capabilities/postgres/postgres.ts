@@ -13,7 +13,7 @@ import type { BackupShare, BackupUnderWay } from '../../host/contract/backup.ts'
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import { degraded, failure, type HealthFinding, membersOf } from '../../host/health.ts';
 import type { BasicHost } from '../../host/host.ts';
-import { secretsQuestion } from '../../host/old-secrets.ts';
+import { loginEndQuestion, secretsQuestion } from '../../host/old-secrets.ts';
 import { ArchiveBackup, REPLAYS_DIRECTORY } from './backup/archive-backup.ts';
 import { ArchiveService } from './backup/archive-service.ts';
 import { WalHold } from './backup/wal-hold.ts';
@@ -24,6 +24,7 @@ import { EMPTY_STATE, foundedDatabase } from './log/log-state.ts';
 import { addPostgresMetrics } from './postgres-metrics.ts';
 import { SqlPorts } from './proxy/client-ports.ts';
 import { ProxiedSession } from './proxy/client-session.ts';
+import { DeletedUsers } from './proxy/deleted-users.ts';
 import { loginPace } from './proxy/login-pace.ts';
 import { OperatorService } from './proxy/operator.ts';
 import { OPERATOR_PARAMETER, type PostgresStatus } from './proxy/operator-requests.ts';
@@ -37,7 +38,7 @@ import type { RoleParts } from './roles/role-parts.ts';
 import { Supervisor } from './roles/supervisor.ts';
 import { buildFindings } from './server/builds.ts';
 import { ServerDirectory } from './server/server-directory.ts';
-import { DRAIN_MS, PRIMARY_WAIT_MS, RETRY_LAST_MS, WATCH_MS } from './settings/limits.ts';
+import { DRAIN_MS, PRIMARY_WAIT_MS, RETRY_LAST_MS, USERS_LOOK_MS, WATCH_MS } from './settings/limits.ts';
 import { GROUP_NAME, type PostgresSettings, walSizesFor } from './settings/settings.ts';
 import { Changes } from './waiting/changes.ts';
 import type { MessageStream } from './wire/message-stream.ts';
@@ -124,6 +125,7 @@ export class Postgres implements RunningCapability {
     this.host.follow(setupModule, (state) => {
       this.setups = state;
     });
+    if (this.host.config.isManaged) this.followUsers();
     void this.keepGroupOpen();
   }
 
@@ -177,6 +179,16 @@ export class Postgres implements RunningCapability {
     await this.shutDown();
     await this.running?.group.close();
     await this.ended;
+  }
+
+  private followUsers(): void {
+    const { host } = this;
+    const users = new DeletedUsers(host, this.sessions);
+    const supervisor = () => this.running?.router.supervisor;
+    host.members.serve(loginEndQuestion('postgres'), (user) => users.end(supervisor(), user));
+    host.tasks.repeat('end the database logins of deleted users', USERS_LOOK_MS, () =>
+      users.follow(supervisor()),
+    );
   }
 
   private remainsAt(member: string): string[] {

@@ -147,6 +147,10 @@ export const userCredentials = clientCommand({
     // The CA is public, and a container or a service often runs as another user.
     if (caFile !== undefined) writeFileSync(caFile, authorities!, { mode: 0o644 });
     if (certificateFile !== undefined) writeWhole(certificateFile, certificate!);
+    if (generation !== 0)
+      context.terminal.error(
+        'Warning: the user’s database role keeps its former password until you give it the new one: see docs/use/connect.md.\n',
+      );
     return report(context, { keyId, files }, [
       `Wrote ${files.join(' and ')}. To revoke the secret: synod access-key delete ${keyId}`,
     ]);

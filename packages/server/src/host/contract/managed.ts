@@ -11,6 +11,13 @@ export interface ManagedSupport<Settings> {
   equip?(settings: Settings): Promise<void>;
   /** It has accounts or sessions of its own, and answers `secretsQuestion`. */
   readonly hasOwnSecrets?: true;
+  /** Its accounts have the passwords of `lastingSecret`, and it answers `loginEndQuestion`. */
+  readonly logins?: {
+    /** What it calls an account. */
+    readonly noun: string;
+    /** How an operator ends an account's login and its sessions. */
+    howToEnd(user: string): string;
+  };
   /** Why an application's old credentials could reveal the new secrets of a member with these settings, if they could. */
   objectToGrace?(settings: Settings): string | undefined;
   /** What its clients read from their environment. */

@@ -30,6 +30,7 @@ import { pinOf } from '../../services/joining/join-token.ts';
 import { canOpen, expiryOf, issue, newAuthority } from './authority.ts';
 import { AUTOPILOT_SETTINGS, checkSetting, switched } from './cluster-settings.ts';
 import { clientUrlsOf, credentialsText } from './credentials.ts';
+import { endAccounts } from './deleted-user.ts';
 import { AUTHORITY_LIFETIME_MS, BRIDGES_MAX, OBSERVER_REPORT_MS } from './limits.ts';
 import type { MemberHome } from './member-home.ts';
 import { rotationAt } from './member-secrets.ts';
@@ -94,6 +95,7 @@ export function clusterActions(parts: ClusterParts) {
       { caller }: OwnCall,
     ) => revokeToken(host, id, keepsAgents === true, caller),
     createCredentials: withSetup(createCredentials),
+    endLogins: ({ user }: { readonly user: string }) => endAccounts(parts, user),
   };
 }
 

@@ -1,6 +1,7 @@
 /** Root's calls in a managed cluster, and those of `synod join`. */
 import { ownService } from '@synod/client/own-calls.ts';
 import { STANDING_MS, TRIAL_MS } from '@synod/coordination/control/managed/standings.ts';
+import { LOGIN_END_MS } from '../../host/old-secrets.ts';
 import type { clusterActions } from './cluster-calls.ts';
 import type { joinActions } from './join-calls.ts';
 import type { secretActions } from './secret-calls.ts';
@@ -25,6 +26,7 @@ export const CLUSTER_CALLS = ownService<ReturnType<typeof clusterActions>>({
       auditOfOutput: ['id'],
     },
     listTokens: READ,
+    endLogins: { ...READ, needs: { user: 'text' }, waitMs: LOGIN_END_MS },
     revokeToken: { ...CHANGE, needs: { id: 'text' }, audit: ['id'] },
     createCredentials: {
       ...CHANGE,

@@ -34,7 +34,7 @@ const ITERATIONS = 4096;
 /** A role can store any count with its password. One above this is not tried. */
 const ITERATIONS_MAX = 16 * ITERATIONS;
 /** Earlier releases did not store a user's generation, so these are always tried. */
-const LOW_GENERATIONS = [...Array(10).keys()];
+export const LOW_GENERATIONS = [...Array(10).keys()];
 /** Stands for the old password of a role that gets no grace period. */
 const NONE = '';
 
@@ -210,7 +210,10 @@ function partsOf(verifier: string): { iterations: number; salt: string } {
   return { iterations: Number(iterations), salt };
 }
 
-async function passwordOf(verifier: string, candidates: readonly string[]): Promise<string | undefined> {
+export async function passwordOf(
+  verifier: string,
+  candidates: readonly string[],
+): Promise<string | undefined> {
   const { iterations, salt } = partsOf(verifier);
   if (iterations < 1 || iterations > ITERATIONS_MAX) return undefined;
   for (const candidate of candidates) {

@@ -160,6 +160,8 @@ export const KEEPALIVE_MS = 60_000;
 export const POLL_MS = 10;
 /** How often a role looks at its surroundings if nothing wakes it. */
 export const WATCH_MS = 250;
+/** How often a member looks whether the cluster's users have changed. */
+export const USERS_LOOK_MS = 1_000;
 /** The pause after a failure doubles from the first to the last value. */
 export const RETRY_FIRST_MS = 100;
 export const RETRY_LAST_MS = 30_000;

@@ -2,6 +2,7 @@
 import { ACCESS_KEY_CALLS } from '../../../services/access-keys/declared-calls.ts';
 import { clientCommand } from '../../../terminal/commands/client-command.ts';
 import { callService, columns, firstWord, report } from '../../../terminal/commands/own-commands.ts';
+import { warnOfDatabasePassword } from '../../managed/other-logins.ts';
 import { warnIfAuthIsOff } from '../auth-notice.ts';
 
 export const accessKeyAdd = clientCommand({
@@ -40,8 +41,8 @@ export const accessKeyDelete = clientCommand({
   examples: ['synod access-key delete SYND0123456789ABCDEF'],
   async run(context) {
     const id = firstWord(context, 'the id of an access key');
-    return report(context, await callService(context, ACCESS_KEY_CALLS, 'delete', { id }), [
-      `Access key ${id} deleted`,
-    ]);
+    const output = await callService(context, ACCESS_KEY_CALLS, 'delete', { id });
+    await warnOfDatabasePassword(context, id);
+    return report(context, output, [`Access key ${id} deleted`]);
   },
 });

@@ -5,6 +5,7 @@ import { badArguments } from '../../../terminal/commands/command-failure.ts';
 import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
 import { EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import type { Terminal } from '../../../terminal/process/terminal.ts';
+import { untilLoginsEnd, warnOfCredentialsFiles } from '../../managed/other-logins.ts';
 import { warnIfAuthIsOff } from '../auth-notice.ts';
 import { inputLines } from '../input-lines.ts';
 
@@ -80,6 +81,7 @@ export const userPassword = clientCommand({
     const password = await newPassword(name, flags.interactive, terminal);
     const response = await client.call(RPC.userChangePassword, { name, password });
     await print('done', { text: 'Password updated', response });
+    await warnOfCredentialsFiles({ client, terminal }, name);
     return EXIT_OK;
   },
 });
@@ -119,13 +121,15 @@ export const userList = clientCommand({
 
 export const userDelete = clientCommand({
   usage: '<name>',
-  description: '',
+  description:
+    'In a managed cluster, its database role loses the password of its credentials files, and its sessions. The role keeps its data.',
   flags: {},
   examples: ['synod user delete alice'],
-  async run({ words, client, print }) {
+  async run({ words, client, terminal, print }) {
     const name = onlyUser('delete', words);
     const response = await client.call(RPC.userDelete, { name });
     await print('done', { text: `User ${name} deleted`, response });
+    await untilLoginsEnd({ client, terminal }, name);
     return EXIT_OK;
   },
 });
