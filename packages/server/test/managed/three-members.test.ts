@@ -56,7 +56,7 @@ async function settings(machines: Machines): Promise<void> {
   const { code, stderr } = await first.attempt('config set quota-backend-bytes=123456789 max-txn-ops=9');
   assert.equal(code, 0, stderr);
   assert.match(stderr, /m3: It runs with --max-txn-ops=7, which conflicts/);
-  assert.match(await first.synod('health --wait'), /`--max-txn-ops` is .*7 at m3/);
+  assert.match(await first.synod('health'), /`--max-txn-ops` is .*7 at m3/);
   assert.equal((await first.synod('endpoint status --cluster -w json')).match(/123456789/g)?.length, 3);
   const events = machines.flatMap(({ process }) =>
     process.said.match(/"ts".*"(restarting|ready to serve)/g)!.slice(1),

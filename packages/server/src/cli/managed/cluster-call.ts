@@ -2,20 +2,23 @@
 
 import { CallFailure } from '@synod/client/call-failure.ts';
 import type { ActionInput, ActionOutput } from '@synod/client/own-calls.ts';
+import { listText } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
-import { sleep } from '@synod/runtime/time/waiting.ts';
+import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import type { clusterActions } from '../../member/managed/cluster-calls.ts';
 import { CLUSTER_CALLS } from '../../member/managed/declared-calls.ts';
 import type { CommandContext } from '../../terminal/commands/client-command.ts';
 import { CommandFailure } from '../../terminal/commands/command-failure.ts';
 import { callService, type OwnContext, report } from '../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
+import { printable } from '../../terminal/process/help-layout.ts';
+import { askHealth } from '../client/ask-health.ts';
 
 type Actions = ReturnType<typeof clusterActions>;
 type Context = OwnContext & Pick<CommandContext, 'terminal'>;
 
 export const POLL_MS = 300;
-/** How long to wait for the next member. */
+/** How long to wait without progress. */
 export const STANDSTILL_MS_MAX = 90_000;
 
 export class NotManaged extends CommandFailure {}
@@ -36,7 +39,7 @@ export async function callCluster<Action extends keyof Actions>(
   }
 }
 
-/** Makes a change, and waits until the members that run have taken it. @returns the exit code */
+/** Makes a change, and waits until the members that run have taken it, and serve all that they should. @returns the exit code */
 export async function changeCluster(
   context: Context,
   action: 'set' | 'enable' | 'disable' | 'rotateAuthority' | 'retireAuthority',
@@ -49,21 +52,18 @@ export async function changeCluster(
 ): Promise<number> {
   const { terminal } = context;
   const { members: before, settings } = await callCluster(context, 'show');
+  // The only endpoint may be the member that restarts.
+  const judge = () => askHealth(context.client).catch(() => undefined);
+  const known = new Set((await judge())?.findings.map(kindOf));
   const { version } = await callCluster(context, action, input);
   const waiting = new Map(
     before.filter(({ standing }) => standing !== undefined).map(({ id, name }) => [id, name || id]),
   );
-  for (const { id, name } of before)
-    if (!waiting.has(id))
-      terminal.error(`Warning: ${name || id} does not answer. It takes the change when it is back.\n`);
-  for (let progressMs = performance.now(); waiting.size > 0; ) {
-    if (performance.now() - progressMs > STANDSTILL_MS_MAX)
-      throw new CommandFailure(
-        EXIT_FAILED,
-        `the change is stored, but is not in force at ${[...waiting.values()].join(', ')}. A member restarts only when the others can do without it, and the last one serves everything again: see \`synod health\``,
-      );
-    await sleep(POLL_MS);
-    // The only endpoint may be the member that restarts.
+  const absent = before.filter(({ id }) => !waiting.has(id));
+  const warnings = new Set(
+    absent.map(({ id, name }) => `${name || id} does not answer. It takes the change when it is back.`),
+  );
+  const look = async (): Promise<string | undefined> => {
     const shown = await callCluster(context, 'show').catch(() => ({ members: [], version }));
     // After a change was taken back, the other members seem to have taken it.
     const hasFailed = ({ standing }: (typeof before)[number]): number =>
@@ -72,7 +72,8 @@ export async function changeCluster(
       if (standing === undefined || standing.version < version || standing.isRestarting) continue;
       if (standing.failure !== undefined) {
         const { names = [] } = input;
-        if (standing.takesBack !== undefined && shown.version === version) break;
+        if (standing.takesBack !== undefined && shown.version === version)
+          return `${name} takes the change back.`;
         // A member of an earlier release leaves that to this command.
         if (standing.takesBack === undefined && action === 'set')
           await callCluster(context, 'set', { names, values: names.map((one) => settings[one] ?? '') });
@@ -86,10 +87,54 @@ export async function changeCluster(
         );
       }
       if (standing.isBehind || standing.lost?.length || !waiting.delete(id)) continue;
-      progressMs = performance.now();
       terminal.error(`${name} has taken the change.\n`);
-      for (const conflict of standing.conflicts) terminal.error(`Warning: ${name}: ${conflict}\n`);
+      for (const conflict of standing.conflicts) warnings.add(`${name}: ${conflict}`);
     }
+    if (waiting.size > 0) return `The change is not in force at ${listText([...waiting.values()].sort())}.`;
+    const verdict = await judge();
+    if (verdict === undefined) return 'No member gives a verdict on the cluster.';
+    const news = verdict.findings.filter((finding) => !known.has(kindOf(finding)));
+    // An absent member lacks its copy of all that is new.
+    const lack = news.find(
+      ({ severity }) => severity === 'failure' || (severity === 'degraded' && absent.length === 0),
+    );
+    if (lack !== undefined) return lack.problem;
+    for (const { problem, remedy } of news) warnings.add(`${problem} ${remedy}`);
+    if (verdict.observers !== undefined)
+      warnings.add('This command does not wait for observers. They take the change within three minutes.');
+    return undefined;
+  };
+  try {
+    await whileProgressing(context, look);
+  } finally {
+    for (const warning of warnings) terminal.error(`Warning: ${printable(warning)}\n`);
   }
   return report(context, { version }, [done]);
+}
+
+/** A finding stays the same while its figures change. The digits in a member's name are no figure. */
+function kindOf({ problem }: { readonly problem: string }): string {
+  return problem.replace(/(?<![\w-])\d[\d.,]*/g, '');
+}
+
+/** @param look resolves to a sentence on what it waits for. A new sentence counts as progress */
+async function whileProgressing(
+  { terminal }: Context,
+  look: () => Promise<string | undefined>,
+): Promise<void> {
+  let last = { reason: '', atMs: 0 };
+  const isDone = async (waitedMs: () => number): Promise<boolean> => {
+    const reason = await look();
+    if (reason === undefined) return true;
+    if (reason !== last.reason) {
+      last = { reason, atMs: waitedMs() };
+      terminal.error(`Waiting: ${printable(reason)}\n`);
+    }
+    if (waitedMs() - last.atMs < STANDSTILL_MS_MAX) return false;
+    throw new CommandFailure(
+      EXIT_FAILED,
+      `the change is stored, but makes no progress. ${printable(reason)} A member restarts only when the others can do without it. \`synod health\` tells what to do`,
+    );
+  };
+  await pollUntil(isDone, { everyMs: POLL_MS });
 }

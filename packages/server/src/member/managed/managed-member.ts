@@ -7,7 +7,11 @@ import { hash } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
 import type { StartProof } from '@synod/coordination/control/managed/restart-turn.ts';
-import { RollingSettings, settingsOfStart } from '@synod/coordination/control/managed/rolling-settings.ts';
+import {
+  needsRestart,
+  RollingSettings,
+  settingsOfStart,
+} from '@synod/coordination/control/managed/rolling-settings.ts';
 import type { MemberControl } from '@synod/coordination/control/member-control.ts';
 import type { MemberKeys } from '@synod/coordination/control/rotation/member-keys.ts';
 import { listText } from '@synod/coordination/order/list-text.ts';
@@ -321,7 +325,12 @@ export class ManagedMember {
   }
 
   private *findings(): Generator<HealthFinding> {
-    const { failure, takesBack, isBehind } = this.settings;
+    const { failure, takesBack } = this.settings;
+    // The member looks at the setup only now and then.
+    const { setup } = this.control.ports.cluster.machine.state(setupModule);
+    const { setup: own } = this.parts.home.record;
+    const isNew = setup !== undefined && setup.version > own.version;
+    const isBehind = this.settings.isBehind || (isNew && needsRestart(own.settings, setup.settings));
     yield* this.conflicts();
     if (this.isServing && !this.host.service.authEnabled)
       yield warning(

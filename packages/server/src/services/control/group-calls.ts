@@ -69,7 +69,20 @@ async function listGroups(host: Host, placer: Placer): Promise<GroupList> {
     ),
   );
   const [awaited] = members.flatMap(({ name, remains = [] }) => remains.map((phrase) => `${name} ${phrase}`));
-  return { ...list, members, next: list.next ?? awaited };
+  return { ...list, members, next: list.next ?? awaited ?? comingText(host, view) };
+}
+
+/** A member of a managed cluster asks for its role by itself. Only then can it take copies, and vote in the groups that are on every member. */
+function comingText({ config }: Host, { hosts, groups }: GroupsView): string | undefined {
+  const up = config.isManaged ? hosts.filter(({ isUp }) => isUp) : [];
+  const joining = up.find(({ role }) => role === 'other');
+  if (joining !== undefined) return `${joining.name} is still joining`;
+  const voting = up.filter(({ role, isSpare }) => role === 'taker' && !isSpare);
+  return groups
+    .filter(({ placement, leader }) => placement === undefined && leader !== undefined)
+    .flatMap(({ name, voters }) =>
+      voting.flatMap((host) => (voters.includes(host.id) ? [] : `${host.name} gets its copy of ${name}`)),
+    )[0];
 }
 
 /** The first answer counts, because the drained member may be down, and a witness has none. */

@@ -68,6 +68,11 @@ export const debug = clientCommand({
           entry([`${name.slice(0, 24)}-${ID}`, file], gunzipSync(Buffer.from(content, 'base64'))),
         ),
       );
+      if (entries.length === 0)
+        throw new CommandFailure(
+          EXIT_FAILED,
+          `no member gave a report, so nothing was written. Remove the cause, or send the members' logs instead.\n${notes.map(printable).join('\n')}`,
+        );
       const first = entry(['summary.json'], Buffer.from(`${JSON.stringify(summary, undefined, 2)}\n`));
       await write(path, gzipSync(Buffer.concat([first, ...entries, ARCHIVE_END])), 'w');
       const advice = `Wrote ${path}. It shows addresses and directories, so read it before you share it.`;

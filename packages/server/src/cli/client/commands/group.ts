@@ -17,6 +17,7 @@ import {
 } from '../../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED } from '../../../terminal/process/exit-codes.ts';
 import { printable } from '../../../terminal/process/help-layout.ts';
+import { askHealth } from '../ask-health.ts';
 
 const POLL_MS = 500;
 /** A wait outlasts these, because the moves go on while members restart. */
@@ -26,12 +27,19 @@ const ROLE_TEXTS = { taker: '', drained: 'drained', removed: 'removed', other: '
 export const groupList = clientCommand({
   usage: '[options]',
   description: 'Shows the hosts and the leader of each group, why it is there, and what moves next.',
-  flags: { wait: booleanFlag('first wait until nothing is left to move') },
+  flags: { wait: booleanFlag('first wait until nothing is left to move, and every group has a leader') },
   examples: ['synod group list', 'synod group list --wait -w json'],
   async run(context) {
     firstWord(context, 'no argument', { min: 0, max: 0 });
-    const isSettled = (list: GroupList) => list.next === undefined && !list.groups.some(({ move }) => move);
-    const list = await listWhen(context, context.flags.wait ? isSettled : () => true);
+    const { wait } = context.flags;
+    const list = await listWhen(context, async (one) =>
+      wait ? (movesText(one) ?? (await leaderlessText(context, one))) : undefined,
+    );
+    for (const { name, isUp, role } of wait ? list.members : [])
+      if (role === 'other' || (!isUp && role === 'taker'))
+        context.terminal.error(
+          `Warning: ${printable(name)} ${isUp ? 'is a learner' : 'is down'}, so no group has moved there.\n`,
+        );
     return report(context, list, linesOf(context, list));
   },
 });
@@ -51,7 +59,7 @@ export const groupSet = clientCommand({
     });
     const group = list.groups.find((one) => one.name === name);
     return report(context, list, [
-      `Group ${name} gets ${group?.copies} copies. \`synod group list\` shows the moves.`,
+      `Group ${name} gets ${group?.copies} copies. \`synod group list --wait\` waits for the moves.`,
     ]);
   },
 });
@@ -82,10 +90,10 @@ export const memberDrain = clientCommand({
             : `${name} is being drained. \`synod group list\` shows the moves.`,
         ),
       ]);
-    const list = await listWhen(context, ({ members }) => {
-      const { role, copies = 0, remains = [] } = members.find((one) => one.id === id) ?? {};
+    const list = await listWhen(context, (now) => {
+      const { role, copies = 0, remains = [] } = now.members.find((one) => one.id === id) ?? {};
       if (role === 'taker') throw new CommandFailure(EXIT_FAILED, `the drain of ${name} was undone`);
-      return copies === 0 && remains.length === 0;
+      return copies === 0 && remains.length === 0 ? undefined : (movesText(now) ?? 'the next move');
     });
     return report(context, list, [
       printable(`${name} is drained. To take it out of the cluster, run \`synod member remove ${id}\`.`),
@@ -93,21 +101,33 @@ export const memberDrain = clientCommand({
   },
 });
 
-/** Says on standard error what it waits for, whenever that changes. */
+function movesText({ groups, next }: GroupList): string | undefined {
+  const moving = groups.find(({ move }) => move !== undefined);
+  return moving === undefined ? next : `${moving.name} ${groupStateText(moving)}`;
+}
+
+/** A group whose capability is off everywhere gets no leader. The verdict leaves such a group out. */
+async function leaderlessText({ client }: OwnContext, { groups }: GroupList): Promise<string | undefined> {
+  const leaderless = groups.filter(({ leader }) => leader === undefined);
+  if (leaderless.length === 0) return undefined;
+  const used = (await askHealth(client))?.groups ?? [];
+  const awaited = leaderless.find(({ name }) => used.some((one) => one.name === name));
+  return awaited && `group ${awaited.name} has no leader. If that lasts, see \`synod health\``;
+}
+
+/** Says on standard error what it waits for, whenever that changes. @param awaitedIn gives undefined at the end */
 async function listWhen(
   context: OwnContext & Pick<CommandContext, 'terminal'>,
-  isDone: (list: GroupList) => boolean,
+  awaitedIn: (list: GroupList) => string | undefined | Promise<string | undefined>,
 ): Promise<GroupList> {
   const { terminal } = context;
   let told: string | undefined;
   const look = async () => {
-    let reason: string;
+    let reason: string | undefined;
     try {
       const list = await callService(context, GROUP_CALLS, 'list', {});
-      if (isDone(list)) return list;
-      const moving = list.groups.find(({ move }) => move !== undefined);
-      reason =
-        moving === undefined ? (list.next ?? 'the next move') : `${moving.name} ${groupStateText(moving)}`;
+      reason = await awaitedIn(list);
+      if (reason === undefined) return list;
     } catch (error) {
       if (told === undefined || !(error instanceof CallFailure && PASSING.includes(error.status.code)))
         throw error;

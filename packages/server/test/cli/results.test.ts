@@ -1,0 +1,84 @@
+/** Commands that must not say "done" too early, against a cluster whose answers are given. */
+import assert from 'node:assert/strict';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { debug } from '../../src/cli/client/commands/debug.ts';
+import { groupList } from '../../src/cli/client/commands/group.ts';
+import { enable } from '../../src/cli/managed/config-commands.ts';
+import type { ClientCommand } from '../../src/terminal/commands/client-command.ts';
+import { RecordedTerminal } from './client/recorded-terminal.ts';
+
+/** @param answers by action, in their order. The last one is repeated. Resolves to standard error */
+async function runWith(
+  command: ClientCommand,
+  given: { words?: string[]; flags?: object },
+  answers: Record<string, object[]>,
+): Promise<string> {
+  const call = async (_: unknown, { action }: { action?: string }) => {
+    const left = answers[action ?? 'memberList']!;
+    const answer = left.length > 1 ? left.shift() : left[0];
+    return action === undefined ? answer : { output: JSON.stringify(answer), bytes: [] };
+  };
+  const terminal = new RecordedTerminal('', []);
+  const context = {
+    words: [],
+    ...given,
+    client: { call },
+    terminal,
+    globals: { 'write-out': 'json' },
+    say() {},
+  };
+  assert.equal(await command.run(context as never), 0);
+  return terminal.stderr;
+}
+
+const LED = { name: '0', hosts: ['m1'], leader: 'm1' };
+const verdictWith = (...findings: [severity: string, problem: string][]) => ({
+  groups: [LED],
+  findings: findings.map(([severity, problem]) => ({ severity, problem, remedy: 'Mend it.' })),
+});
+
+test('a change of the cluster waits for what it has left unserved, and names what is new', async () => {
+  const standing = { version: 2, conflicts: [] };
+  const judge = [
+    verdictWith(['degraded', 'm1 is 20 entries behind.']),
+    verdictWith(['degraded', 'm2 is 20 entries behind.']),
+    { ...verdictWith(['degraded', 'm1 is 7 entries behind.'], ['warning', 'It is new.']), observers: {} },
+  ];
+  const show = [{ version: 2, members: [{ id: '1', name: 'm1', standing }] }];
+  assert.match(
+    await runWith(enable, { words: ['queues'] }, { show, judge, enable: [{ version: 2 }] }),
+    /^m1 has taken the change.\nWaiting: m2 is 20 .*\nWarning: It is new. Mend it.\nWarning: .*not wait for observers.*\n$/,
+  );
+});
+
+test('group list --wait waits for the leader of each group in use, and names a member that is down', async () => {
+  const members = [{ name: 'm2', isUp: false, role: 'taker' }];
+  const unused = { name: 'off', hosts: ['m1'] };
+  const list = [{ hosts: ['m1'] }, LED].map((group) => ({
+    members,
+    groups: [LED, unused, { ...group, name: 'a' }],
+  }));
+  const judge = [{ groups: [LED, { name: 'a' }] }];
+  assert.match(
+    await runWith(groupList, { flags: { wait: true } }, { list, judge }),
+    /^Waiting: group a has no leader.*\nWarning: m2 is down.*\n$/,
+  );
+});
+
+test('debug fails and leaves no file if no member gives a report', async (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'synod-results-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, 'report.tar.gz');
+  const answers = {
+    memberList: [{ members: [{ ID: '1', name: 'm1', clientURLs: [] }] }],
+    report: [{ files: {}, notes: ['It gave no report: it is late.'] }],
+  };
+  await assert.rejects(
+    runWith(debug, { words: [path], flags: { profile: 0 } }, answers),
+    /no member gave a report.*\nm1: It gave no report: it is late/,
+  );
+  assert.equal(existsSync(path), false);
+});
