@@ -94,7 +94,7 @@ export class PrimaryRouter {
       }
       const session = await this.openHere(request);
       peer.sendJson(null);
-      join(peer.release(), session);
+      joinStreams(peer.release(), session);
     } catch (error) {
       hangUp(stream, fatal(error as Error));
     }
@@ -158,7 +158,7 @@ export function hangUp(stream: Duplex, lastBytes?: Buffer): void {
   stream.end(() => stream.destroy());
 }
 
-function join(peer: Duplex, session: Duplex): void {
+export function joinStreams(peer: Duplex, session: Duplex): void {
   // The `close` event follows.
   session.on('error', () => {});
   peer.pipe(session).pipe(peer);

@@ -7,7 +7,6 @@ import { rm } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { pipeline } from 'node:stream/promises';
 import { listeningPort } from '@synod/network/sockets/open-port.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { floorOf, mebibytes, spaceNow } from '@synod/runtime/volume/volume-space.ts';
@@ -15,7 +14,7 @@ import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
 import { ArchiveFiles } from '../log/archive-files.ts';
 import { databaseOf } from '../log/log-state.ts';
 import { negotiate } from '../proxy/client-ports.ts';
-import { hangUp } from '../proxy/router.ts';
+import { hangUp, joinStreams } from '../proxy/router.ts';
 import { findPrograms, type ProgramChoice } from '../server/programs.ts';
 import { recoverArchive } from '../server/restore-backup.ts';
 import { ServerDirectory } from '../server/server-directory.ts';
@@ -148,5 +147,5 @@ async function relay(socket: Socket, server: ServerProcess): Promise<void> {
   if (opening.readUInt32BE() === OPENING.cancel)
     return server.cancel(opening.toString('hex', 4)).then(() => hangUp(socket));
   const session = await server.openSession(readStartup(opening));
-  await Promise.all([pipeline(client.release(), session), pipeline(session, socket)]);
+  joinStreams(client.release(), session);
 }
