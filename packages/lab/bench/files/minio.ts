@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { until } from '@synod/network/test/until.ts';
-import { DoorClient } from '../../../server/test/capabilities/files/door-client.ts';
+import { type Credentials, DoorClient } from '../../../server/test/capabilities/files/door-client.ts';
 
 export interface ObjectServer {
   readonly client: DoorClient;
@@ -17,7 +17,7 @@ export interface ObjectServer {
   destroy(): Promise<void>;
 }
 
-export async function startMinio(): Promise<ObjectServer> {
+export async function startMinio(): Promise<ObjectServer & { readonly key: Credentials }> {
   const directory = mkdtempSync(join(tmpdir(), 'synod-minio-'));
   const key = { id: 'benchmark', secret: randomUUID() };
   const client = new DoorClient((await freePorts(1))[0]!).signingWith(key);
@@ -37,6 +37,7 @@ export async function startMinio(): Promise<ObjectServer> {
   await until('MinIO serves', () => client.ok('GET /').then(Boolean, () => false));
   return {
     client,
+    key,
     processIds: [server.pid!],
     async destroy() {
       if (server.kill('SIGKILL')) await once(server, 'exit');

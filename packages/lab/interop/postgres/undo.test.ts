@@ -45,7 +45,9 @@ async function undo(t: TestContext, { base }: PostgresCluster, at: string, ...fl
       child.kill(signal);
       assert.equal((await ended)[0], signal === 'SIGKILL' ? null : 0);
       await eventually('the copy is gone', () => isClean() && !isAlive(server));
-      return (await errors).join('');
+      const said = (await errors).join('');
+      assert.doesNotMatch(said, /\(node:\d+\)/);
+      return said;
     },
   };
 }
@@ -184,11 +186,7 @@ test('PG16 B9 every moment between scheduled backups can be reached', OPTIONS, a
   await base.synod('backup', 'restore', target, ...restoreFlags(restored.members[0]!.options));
   await restored.start();
   const flags = ['--from', target, '--of-cluster', first.clusterId];
-  await assert.rejects(
-    undo(t, restored, b, '--from', target),
-    new RegExp(`with --of-cluster ${first.clusterId}`),
-  );
-  assert.match(await notesAt(restored, b, ...flags), /^a,b /);
+  assert.match(await notesAt(restored, b), /^a,b /, 'the restored cluster knows where it came from');
   assert.match(await notesAt(restored, c, ...flags), /^a,b,c /);
   await base.synod('backup', 'prune', target, '--keep', '1');
   assert.deepEqual(readdirSync(join(target, 'logs')), []);

@@ -80,6 +80,7 @@ test('the commands', async (t) => {
       assert.deepEqual([verified.code, verified.stdout.split(pack).length - 1], [1, 2]);
       const restored = await synod(`backup restore ${target} --data-dir ${home}/data --wal-dir ${home}/wal`);
       assert.deepEqual([restored.code, restored.stderr.includes(pack)], [1, true]);
+      assert.match(restored.stderr, /Find a sound backup/);
       assert.deepEqual(
         readdirSync(home).filter((name) => name !== 'wal'),
         ['target'],
@@ -88,6 +89,41 @@ test('the commands', async (t) => {
     }
     assert.match((await synod(`backup create ${target} --keep 1`)).stdout, /(Removed backup .*\n){2}Freed/);
     assert.match((await synod(`backup verify ${target} --all`)).stdout, /^Backup \S+ is sound\n$/);
+  });
+
+  await t.test('B12 a command stops at a backup that it should take and cannot read', async () => {
+    const sealed = join(home, 'sealed');
+    const [oldKey, newKey] = ['o'.repeat(32), 'n'.repeat(32)];
+    const withKeys = (...keys: string[]) => {
+      writeFileSync(join(home, 'keys'), keys.join('\n'));
+      return `--backup-key-file=${home}/keys`;
+    };
+    const first = await backUp(member, sealed, withKeys(oldKey));
+    const second = await backUp(member, sealed, withKeys(newKey, oldKey));
+    await synod('put k w');
+    await synod('compaction now');
+    const undo = (at: number) => `undo keys k --dry-run --from ${sealed} --at ${new Date(at).toISOString()}`;
+    const stops = async (keys: string[], line: string, cause: string) => {
+      const { code, stderr } = await synod(`${line} ${withKeys(...keys)}`);
+      assert.match(stderr, new RegExp(cause), line);
+      assert.equal(code, 1, line);
+    };
+    const restore = `backup restore ${sealed} --data-dir ${home}/unmade`;
+    for (const line of [restore, `namespace restore a ${sealed}`, undo(second.takenAtMs)])
+      await stops([oldKey], line, `${second.id} has another key.*give --backup ${first.id}`);
+    await stops([newKey], undo(first.takenAtMs), `${first.id} has another key.*No older backup`);
+    await stops([newKey], `backup verify ${sealed} --all`, `${first.id} is left out`);
+    await stops([newKey], `backup prune ${sealed} --keep 1`, `${first.id} has another key`);
+    for (const [key, line] of [
+      [oldKey, undo(first.takenAtMs)],
+      [newKey, undo(second.takenAtMs)],
+      [newKey, `backup verify ${sealed}`],
+      [newKey, `backup prune ${sealed} --keep 2`],
+    ] as const)
+      assert.equal((await synod(`${line} ${withKeys(key)}`)).code, 0, line);
+    writeFileSync(join(sealed, 'backups', second.id), 'rot');
+    for (const line of [restore, undo(second.takenAtMs)])
+      await stops([newKey, oldKey], line, `${second.id} is damaged.*give --backup ${first.id}`);
   });
 
   await t.test('a snapshot says what it lacks', async () => {
@@ -113,9 +149,11 @@ test('the commands', async (t) => {
     }
   });
 
-  await t.test('an encrypted backup goes to S3, through failures of the store', async (t) => {
+  await t.test('B10 an encrypted backup outlasts failures of S3, and the loss of its files', async (t) => {
     const key = JSON.parse((await synod('access-key add ann -w json')).stdout);
-    await new DoorClient(s3.port).signingWith(key).ok('PUT /backups');
+    const store = new DoorClient(s3.port).signingWith(key);
+    await store.ok('PUT /backups');
+    await store.ok('PUT /backups?versioning', {}, VERSIONING);
     let count = 0;
     const flaky = createServer((asked, answer) => {
       if (++count % 9 === 2) return void answer.writeHead(503).end();
@@ -142,9 +180,13 @@ test('the commands', async (t) => {
     assert.doesNotMatch(created.stderr, /Warning/);
     writeFileSync(join(home, 'key'), 'k'.repeat(32));
     assert.match((await synod(`backup verify ${place}`, variables)).stdout, /is sound/);
+    for (const name of (await store.ok('GET /backups?list-type=2')).all('Key')) {
+      const path = `/backups/a%2Bb/%C3%A9%26c/${name.split('/').slice(2).join('/')}`;
+      await (name.includes('packs/') ? store.ok(`PUT ${path}`, {}, 'pay us') : store.ok(`DELETE ${path}`));
+    }
     assert.match(
       (await synod(`backup restore ${place} --data-dir ${home}/data`, variables)).stdout,
-      /^Restored/,
+      /^Restored.*versions that the bucket has kept/s,
     );
     const refusal = async (line: string, more = {}) => (await synod(line, { ...variables, ...more })).stderr;
     assert.match(await refusal('backup list s3://backups/a+b/é&c'), /is encrypted/);

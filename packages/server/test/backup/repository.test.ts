@@ -25,7 +25,7 @@ import type { BackupActions, FeedStep } from '../../src/services/backup/reposito
 import { checkTarget, nextTurns } from '../../src/services/backup/repository/check-target.ts';
 import { type BackupOrder, createBackup } from '../../src/services/backup/repository/create-backup.ts';
 import type { BackupSummary } from '../../src/services/backup/repository/manifest.ts';
-import { listBackups, prune, pruneAfter } from '../../src/services/backup/repository/prune.ts';
+import { chooseExpired, listBackups, prune, pruneAfter } from '../../src/services/backup/repository/prune.ts';
 import { BackupRepository } from '../../src/services/backup/repository/repository.ts';
 import { RepositoryLock } from '../../src/services/backup/repository/repository-lock.ts';
 import { expiredOf, parseRetention } from '../../src/services/backup/repository/retention.ts';
@@ -350,6 +350,42 @@ test('after a new key, each backup opens with its own key, and pruning spares th
   await both.has(first, data);
 });
 
+test('B12 retention counts no backup that it cannot read or restore, and says when that matters', async (t) => {
+  const { create, repository, directory, files } = await newRepository(t);
+  const ids = [(await create([runOf(noise(1, 9))])).id, (await create([runOf(noise(2, 9))])).id];
+  const older = files('packs');
+  const { id } = await create([runOf(noise(3, 9))]);
+  const choice = (text: string) => chooseExpired(repository, parseRetention(text)!);
+  assert.deepEqual(await choice('1'), { ids, doubt: undefined });
+  rmSync(join(directory, files('packs').find((path) => !older.includes(path))!));
+  assert.deepEqual(await choice('1'), { ids: [ids[0]], doubt: undefined });
+  truncateSync(join(directory, 'backups', id), 5);
+  assert.deepEqual(await choice('3'), { ids: [], doubt: undefined });
+  assert.deepEqual((await choice('1')).ids, [ids[0]]);
+  assert.match((await choice('2')).doubt!, new RegExp(`${id} is damaged.*prune --backup`));
+});
+
+test('B12 pruning spares a log that an unreadable backup needs, and the packs of an unreadable log', async (t) => {
+  const old = await newRepository(t, [KEY]);
+  await old.create([], { isScheduled: true });
+  const both = await newRepository(t, [`${KEY}!`, KEY], old.directory);
+  const member = memberWith([runOf(noise(1, 1000))]);
+  const begun = await member.begin({ allowsGaps: false });
+  const parts = [{ ...begun.parts[0]!, span: { log: 'wal', branch: 0, from: 0, to: 9 } }];
+  const begin = async () => ({ ...begun, parts });
+  const { id } = await both.create([], { isScheduled: true, member: { ...member, begin } });
+  await both.create([]);
+  await prune(both.repository, [id]);
+  const kept = () => ['logs', 'packs'].flatMap(both.files);
+  const before = kept();
+  assert.equal(before.length, 2);
+  await prune((await newRepository(t, [`${KEY}!`], old.directory)).repository, []);
+  assert.deepEqual(kept(), before);
+  truncateSync(join(old.directory, before[0]!), 5);
+  assert.match((await prune(both.repository, [])).hindrance!, /log1 is damaged/);
+  assert.deepEqual(kept(), before);
+});
+
 test('a line that anybody knows opens old backups with a warning, and encrypts no new ones', async (t) => {
   const armour = '-----BEGIN OPENSSH PRIVATE KEY-----';
   const read = (...lines: string[]) =>
@@ -408,6 +444,23 @@ test('B4 a target that retains its files takes backups, and its locks are renewe
   await lock.release();
   removal.mock.restore();
   assert.ok((await prune(repository, [first.id])).freedBytes > 1000);
+});
+
+test('B11 each pack is locked as long as the newest manifest that needs it, and is seldom extended', async (t) => {
+  const { create, repository } = await newRepository(t);
+  const locks = new Map<string, number>();
+  let [untilMs, extensions] = [0, 0];
+  repository.target.retentionOf = async () => ({ mode: 'COMPLIANCE', untilMs });
+  repository.target.retain = async (path, retention) => {
+    extensions++;
+    locks.set(path, retention.untilMs);
+  };
+  for (let day = 0; day < 9; day++) {
+    untilMs = Date.now() + (30 + day) * 86_400_000;
+    const { packs } = await repository.manifest((await create([runOf(noise(1, 1000))])).id);
+    for (const pack of Object.keys(packs)) assert.ok(locks.get(`packs/${pack}`)! > untilMs, `day ${day}`);
+  }
+  assert.equal(extensions, 2);
 });
 
 test('a check finds rot in an older pack, and the next backup writes that data again', async (t) => {

@@ -169,6 +169,31 @@ isolatedTest(import.meta, 'a bucket as a target', async (t) => {
     assert.equal(await read(DIRECT), 'in time');
   });
 
+  await t.test(
+    'B10 a listing of versions goes on after its first page, and an outage is no empty listing',
+    async () => {
+      const entry = (kind: string, id: string, isLatest = false) =>
+        `<${kind}><Key>a/packs/p</Key><VersionId>${id}</VersionId><IsLatest>${isLatest}</IsLatest></${kind}>`;
+      const page = (body: string): Answer => [200, `<ListVersionsResult>${body}</ListVersionsResult>`];
+      const first = page(
+        `<IsTruncated>true</IsTruncated><NextKeyMarker>a/packs/p</NextKeyMarker><NextVersionIdMarker>2</NextVersionIdMarker>${entry('DeleteMarker', '3', true)}${entry('Version', '2')}`,
+      );
+      const kept = async (second: Answer) => {
+        store = ({ url }) => (url!.endsWith('key-marker=a%2Fpacks%2Fp&version-id-marker=2') ? second : first);
+        return (await open(DIRECT).keptVersions!('packs'))?.map(({ version }) => version);
+      };
+      assert.deepEqual(await kept(page(entry('Version', '1'))), ['2', '1']);
+      await assert.rejects(kept([507, '']), /status 507/);
+      for (const answer of [
+        [501, error('NotImplemented')],
+        [200, '<ListBucketResult/>'],
+      ] as const) {
+        store = () => answer;
+        assert.equal(await open(DIRECT).keptVersions!('packs'), undefined);
+      }
+    },
+  );
+
   await t.test('a retained file counts as written only if it has the same bytes', async () => {
     store = ({ method }) => (method === 'GET' ? [200, 'same'] : [409, error('ObjectLockedByBucketPolicy')]);
     await open(DIRECT).write('file', Buffer.from('same'));

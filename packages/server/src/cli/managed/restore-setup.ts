@@ -12,6 +12,7 @@ import { restoreCluster } from '../../member/restore-cluster.ts';
 import { openBackend } from '../../member/storage.ts';
 import { BackupRepository } from '../../services/backup/repository/repository.ts';
 import { openTarget } from '../../services/backup/targets/open-target.ts';
+import { noteOrigin } from '../../services/undo/backup-places.ts';
 import { backupToRestore, progressOn, warnOfGaps } from '../client/backup/backup-command.ts';
 import type { ManagedLine } from './managed-line.ts';
 
@@ -53,6 +54,9 @@ export async function restoreSetup(
   warnOfGaps(terminal, manifest);
   terminal.error(`Restored backup ${manifest.id}. The cluster runs ${protocol}.\n`);
   if (leftOut.length > 0) terminal.error(`Left out: ${leftOut.join(', ')}.\n`);
+  // Nothing in a copy leads to the original's backups.
+  if (!('as-copy' in options))
+    noteOrigin(dataDirectory, repository, manifest, options['restore-key'] ?? keyFile.text);
   const backend = openBackend({ directory: dataDirectory }, () => {});
   const stored = setupIn(backend);
   await backend.close();

@@ -7,6 +7,7 @@ import type { StatusCode } from '@synod/network/grpc/status.ts';
 import type { BasicHost } from '../../host/host.ts';
 import type { OwnCall } from '../../host/own-calls.ts';
 import { read, submit } from '../../host/service-calls.ts';
+import type { BackupPlaces } from './backup-places.ts';
 import type { undoActions } from './undo-calls.ts';
 
 const MARK_INTERVAL_MS = 1_000;
@@ -27,6 +28,7 @@ export const UNDO_CALLS = ownService<UndoActions>({
   name: 'undo',
   actions: {
     identify: { access: 'user', audit: 'none' },
+    places: { access: 'root', audit: 'none' },
     locateKeys: { ...READ, access: 'user' },
     readKeys: { ...READ, access: 'user' },
     writeKeys: { ...WRITE, access: 'user' },
@@ -44,7 +46,13 @@ export type PassedAnswer =
 /** The list is empty if the member does not serve the namespace. */
 export const UNDO_IN_NAMESPACE = question<PassedCall, PassedAnswer[]>('undo', 15_000);
 
+export const BACKUP_PLACES = question<null, BackupPlaces>('backup-places', 3_000);
+
 export function serveUndo(host: BasicHost, stopped: AbortSignal): void {
+  if (host.namespace === undefined)
+    host.members.serve(BACKUP_PLACES, async () =>
+      (await import('./backup-places.ts')).backupPlacesOf(host.config),
+    );
   host.calls.serveAll(UNDO_CALLS, async (call) => (await import('./undo-calls.ts')).answerUndo(host, call));
   const marked = () => host.tasks.track('note the time of the latest revision', () => mark(host));
   const timer = setTimeout(

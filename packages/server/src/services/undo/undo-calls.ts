@@ -6,6 +6,7 @@ import { type KeySpan, key, MEMBER_CALLER, NO_FLAGS, NO_LEASE, NO_SESSION } from
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import type { BatchOperation } from '@synod/coordination/batches/batch-commands.ts';
 import { batchesModule } from '@synod/coordination/batches/batches-module.ts';
+import { askAll } from '@synod/coordination/control/questions.ts';
 import type { Keyspace } from '@synod/coordination/keyspace/keyspace.ts';
 import { membersModule } from '@synod/coordination/members/members-module.ts';
 import { namespacesModule } from '@synod/coordination/namespaces/namespaces-module.ts';
@@ -19,6 +20,7 @@ import {
 import { REVERSAL, UNDO_VERSION, type UndoState, undoModule } from '@synod/coordination/undo/undo-module.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { UndoMoment, UndoPlace } from '../../host/contract/undo.ts';
+import { membersOf } from '../../host/health.ts';
 import type { BasicHost } from '../../host/host.ts';
 import {
   answered,
@@ -30,7 +32,7 @@ import {
   textsIn,
 } from '../../host/own-calls.ts';
 import { read, submit } from '../../host/service-calls.ts';
-import { historyBytesMaxOf, UNDO_IN_NAMESPACE, type UndoActions } from './serve-undo.ts';
+import { BACKUP_PLACES, historyBytesMaxOf, UNDO_IN_NAMESPACE, type UndoActions } from './serve-undo.ts';
 
 interface KeyContent {
   /** In base64. */
@@ -149,6 +151,7 @@ export function undoActions(host: BasicHost) {
       return { left: answered(await submit(service, undoModule, command, call.caller)).left };
     },
     /** Says whose backups suit, from when an age counts, and which protocol the namespace `of` has. */
+    places: (_: object) => placesAtMembers(host),
     async identify({ of }: { readonly of?: string }, call: OwnCall) {
       if (of) host.calls.requireRoot(call);
       const protocol = answered(
@@ -162,6 +165,12 @@ export function undoActions(host: BasicHost) {
       };
     },
   };
+}
+
+/** The command may run on any member's machine. The root of a namespace is not the cluster's. */
+async function placesAtMembers(host: BasicHost) {
+  const members = host.namespace === undefined ? await membersOf(host.service) : [];
+  return { places: [...(await askAll(host, members, BACKUP_PLACES, null)).values()] };
 }
 
 function locate(state: UndoState, { timeMs, position }: Located, counter: 'revision' | 'zxid') {

@@ -43,7 +43,7 @@ async function undo(host: Host, kind: UndoKind, call: PageCall, writes: boolean)
   if (past === undefined)
     throw new PageRefusal(
       400,
-      `The history does not have that moment. \`synod undo ${kind.name} --from TARGET\` reads a backup.`,
+      `The history does not have that moment. \`synod undo ${kind.name}\` reads a backup.`,
     );
   const batches: string[] = [];
   // The guards are those of the preview, so what others have written since then stays.

@@ -4,7 +4,12 @@ import { createWriteStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { present } from '@synod/coordination/state/present.ts';
-import { keptLogPath, keptLogs, spansOf } from '../../../services/backup/repository/kept-logs.ts';
+import {
+  keptLogPath,
+  keptLogs,
+  spansOf,
+  unreadableLog,
+} from '../../../services/backup/repository/kept-logs.ts';
 import type { BackupManifest } from '../../../services/backup/repository/manifest.ts';
 import { needsLaterRelease } from '../../../services/backup/repository/manifest.ts';
 import {
@@ -69,14 +74,14 @@ export async function sourcesIn(
     else sources.push(...sourceInBackup(repository, manifest));
   }
   const sizes = await repository.packSizes();
-  for await (const log of keptLogs(repository)) {
+  for await (const { id, log } of keptLogs(repository)) {
     if (log !== undefined && needsLaterRelease(log)) {
       warn(new LaterBackup(repository.target, keptLogPath(log.id), log).message);
       continue;
     }
     const [broken] = log === undefined ? [] : repository.brokenPacks(log, sizes);
     if (log !== undefined && broken === undefined) sources.push(...sourceInBackup(repository, log));
-    else warn(broken?.message ?? 'the WAL of a removed backup is damaged, or has another key');
+    else warn((broken ?? unreadableLog(repository, id)).finding);
   }
   return sources;
 }

@@ -1,13 +1,13 @@
 /** `synod undo postgres`: opens the database as it was at an earlier moment, beside the running one. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { pollUntil } from '@synod/runtime/time/waiting.ts';
-import { passphrasesIn } from '../../../base/flags/passphrase-file.ts';
 import { timeText } from '../../../base/values/moments.ts';
-import { BackupRepository, EmptyTarget } from '../../../services/backup/repository/repository.ts';
-import { openTarget } from '../../../services/backup/targets/open-target.ts';
+import { BackupProblem } from '../../../services/backup/backup-problem.ts';
+import { DamagedFile } from '../../../services/backup/repository/repository.ts';
+import { ClusterBackups, SOURCE_FLAGS } from '../../../services/undo/cluster-backups.ts';
 import { UNDO_CALLS } from '../../../services/undo/serve-undo.ts';
 import { undoMomentOf } from '../../../services/undo/undo-moment.ts';
 import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
@@ -20,13 +20,12 @@ import { ARCHIVE_CALLS, type ReadPiece } from '../backup/archive-service.ts';
 import { WATCH_MS } from '../settings/limits.ts';
 import { binDirectoryOf } from '../settings/settings.ts';
 import { PastDatabase, type PastOrder } from './past-database.ts';
-import { type PastSource, sourceAtMember, sourcesIn } from './past-sources.ts';
+import { sourceAtMember, sourcesIn } from './past-sources.ts';
 import { reachOf, wayBackTo } from './way-back.ts';
 
 const FLAGS = {
   at: momentFlag('the moment: an age ("10m ago") or a time (14:30, 2027-03-01T12:00Z)'),
-  from: textFlag('a target with backups; empty: that of the schedule, if this machine has it'),
-  'backup-key-file': textFlag('file with the key of an encrypted target'),
+  ...SOURCE_FLAGS,
   'of-cluster': textFlag('read only the backups of the cluster with this id, and ask no member'),
   'postgres-bin': textFlag('as for synod start'),
   'postgres-user': textFlag('as for synod start'),
@@ -69,46 +68,73 @@ export const undoPostgres = clientCommand({
       return EXIT_OK;
     } catch (error) {
       if (error instanceof CommandFailure || error instanceof CallFailure) throw error;
+      if (error instanceof DamagedFile)
+        throw new CommandFailure(
+          EXIT_FAILED,
+          `${error.finding}, and the way to that moment needs it. \`synod backup verify --all\` names the sound backups. Choose a time just before one of them`,
+        );
       throw new CommandFailure(EXIT_FAILED, (error as Error).message);
     }
   },
 });
 
 async function findWay(context: Context): Promise<Pick<PastOrder, 'way' | 'timeMs' | 'floorBytes'>> {
-  const { at, from, 'of-cluster': other } = context.flags;
+  const { at, 'of-cluster': other } = context.flags;
   const cluster = other
     ? { clusterId: other, nowMs: Date.now() }
     : await callService(context, UNDO_CALLS, 'identify', { of: '' });
   const timeMs = Math.min(undoMomentOf(at, cluster, context.terminal).timeMs ?? 0, Math.floor(cluster.nowMs));
-  const { archives, target, keyFile } = other ? NO_OFFERS : await offersOf(context);
+  const { archives, ...offered } = other ? NO_OFFERS : await offersOf(context);
   const read: ReadPiece = (wanted) => callService(context, ARCHIVE_CALLS, 'read', wanted);
   let sources = archives.map((offer) => sourceAtMember(offer, read, cluster));
-  const address = from || (existsSync(target) ? target : '');
-  if (address !== '' && wayBackTo(sources, timeMs) === undefined)
-    sources = sources.concat(
-      await backupsIn(context, {
-        address,
-        keyFile: address === target && existsSync(keyFile) ? keyFile : '',
-      }),
+  let { clusterId } = cluster;
+  const wayNow = () =>
+    wayBackTo(
+      sources.filter((source) => source.clusterId === clusterId),
+      timeMs,
     );
-  const way = wayBackTo(
-    sources.filter(({ clusterId }) => clusterId === cluster.clusterId),
-    timeMs,
-  );
+  let way = wayNow();
+  let addresses: string[] = [];
+  let origin: ClusterBackups['origin'];
+  const unread: string[] = [];
+  if (way === undefined) {
+    const backups = other ? new ClusterBackups(context) : await ClusterBackups.ask(context, offered);
+    origin = backups.origin;
+    if (origin !== undefined && timeMs < origin.restoredAtMs) clusterId = origin.clusterId;
+    addresses = backups.addresses(timeMs);
+    for (const address of addresses) {
+      if (way !== undefined) break;
+      const note = (text: string): void => void unread.push(text);
+      // Any way leads to the same moment, so what cannot be read matters only if there is none.
+      try {
+        sources = sources.concat(await sourcesIn(await backups.open(address), note));
+      } catch (error) {
+        if (!(error instanceof BackupProblem)) throw error;
+        note(error.message);
+      }
+      way = wayNow();
+    }
+  }
+  if (way !== undefined) for (const text of unread) context.terminal.error(`Warning: ${text}.\n`);
   if (way !== undefined)
     return { way, timeMs, floorBytes: Math.max(0, ...archives.map((one) => one.floorBytes)) };
+  const isOurs = (id: string, untilMs: number): boolean =>
+    id === cluster.clusterId || (id === origin?.clusterId && untilMs < origin.restoredAtMs);
   const reach = [...Map.groupBy(sources, ({ clusterId }) => clusterId)].flatMap(([id, ofCluster]) =>
     reachOf(ofCluster).map(
       (span) =>
-        `  ${span.map((timeMs) => timeText(timeMs)).join(' to ')}${id === cluster.clusterId ? '' : ` with --of-cluster ${id}`}`,
+        `  ${span.map((timeMs) => timeText(timeMs)).join(' to ')}${isOurs(id, span[1]) ? '' : ` with --of-cluster ${id}`}`,
     ),
   );
   const lines = [
     `${timeText(timeMs)} cannot be reached.${reach.length === 0 ? '' : ' These times can:'}`,
     ...reach,
     archives.length === 0 && !other && 'No member offers its archive of PostgreSQL. See `synod health`.',
-    address === ''
-      ? `To read backups too, add --from ${shellWord(target || 'TARGET')}`
+    ...(unread.length > 0
+      ? ['What cannot be read may have that moment:', ...unread.map((text) => `  ${text}.`)]
+      : []),
+    addresses.length === 0
+      ? 'To read backups too, add --from TARGET'
       : 'A backup that is still running may add more.',
   ];
   throw new Error(lines.filter(Boolean).join('\n'));
@@ -120,22 +146,6 @@ function offersOf(context: Context) {
     if (error instanceof CallFailure && error.status.code === STATUS.unimplemented) return NO_OFFERS;
     throw error;
   });
-}
-
-async function backupsIn(
-  { flags, environment, terminal }: Context,
-  { address, keyFile }: { readonly address: string; readonly keyFile: string },
-): Promise<PastSource[]> {
-  const warn = (text: string): void => terminal.error(`Warning: ${text}.\n`);
-  const key = { text: flags['backup-key-file'] || keyFile, origin: '--backup-key-file' };
-  const passphrases = passphrasesIn(key, { readFile: readFileSync, workingDirectory: process.cwd() });
-  try {
-    return await sourcesIn(await BackupRepository.open(openTarget(address, environment), passphrases), warn);
-  } catch (error) {
-    if (!(error instanceof EmptyTarget)) throw error;
-    warn(error.message);
-    return [];
-  }
 }
 
 /** The password stays out of the arguments, which other users of the machine can see. */

@@ -1,13 +1,26 @@
 /** What the commands `synod backup` share: their target, their progress and their errors. */
-import { readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { StartFailure } from '@synod/runtime/start/start-failure.ts';
 import { ConfigFailure } from '../../../base/flags/config-problem.ts';
-import { passphrasesIn } from '../../../base/flags/passphrase-file.ts';
+import { timeText } from '../../../base/values/moments.ts';
 import { BackupProblem } from '../../../services/backup/backup-problem.ts';
-import type { BackupManifest, BackupSummary } from '../../../services/backup/repository/manifest.ts';
+import {
+  type BackupManifest,
+  type BackupSummary,
+  timeMsOfId,
+} from '../../../services/backup/repository/manifest.ts';
+import {
+  givenPassphrases,
+  openRepository,
+  tellOfKeptVersions,
+  warnIfBlind,
+} from '../../../services/backup/repository/open-repository.ts';
 import { listBackups } from '../../../services/backup/repository/prune.ts';
-import { BackupRepository } from '../../../services/backup/repository/repository.ts';
+import {
+  type BackupRepository,
+  DamagedFile,
+  LaterBackup,
+  manifestPath,
+} from '../../../services/backup/repository/repository.ts';
 import { openTarget } from '../../../services/backup/targets/open-target.ts';
 import type { CommandContext } from '../../../terminal/commands/client-command.ts';
 import { badArguments, CommandFailure } from '../../../terminal/commands/command-failure.ts';
@@ -30,22 +43,22 @@ export async function withRepository(
   options: { readonly creates?: boolean },
   work: (repository: BackupRepository, progress: ShowProgress) => Promise<number>,
 ): Promise<number> {
-  const { flags, environment, terminal } = context;
+  const { environment, terminal } = context;
   checkFormat(context);
   const address = firstWord(context, 'a target: a directory, or s3://BUCKET/PREFIX');
   if (address === '') throw badArguments('the target must not be empty');
-  try {
-    const passphrases = passphrasesIn(
-      { text: flags['backup-key-file'], origin: '--backup-key-file' },
-      { readFile: (path) => readFileSync(path), workingDirectory: resolve() },
-    );
-    terminal.giveWay();
-    const repository = await BackupRepository.open(openTarget(address, environment), passphrases, options);
-    if (repository.lostDescription)
-      terminal.error(`Warning: ${repository.lostDescription.message}. The next backup writes it again.\n`);
-    const warning = await repository.keyWarning();
-    if (warning !== undefined) terminal.error(`Warning: ${warning}\n`);
+  return await withBackups(terminal, async () => {
+    const passphrases = givenPassphrases(context);
+    const repository = await openRepository(openTarget(address, environment), passphrases, options, terminal);
     return await work(repository, progressOn(terminal));
+  });
+}
+
+/** Turns the problems of `work` into the command's failure. */
+export async function withBackups(terminal: Terminal, work: () => Promise<number>): Promise<number> {
+  try {
+    terminal.giveWay();
+    return await work();
   } catch (error) {
     const isExpected = [BackupProblem, ConfigFailure, StartFailure].some((kind) => error instanceof kind);
     throw isExpected ? new CommandFailure(EXIT_FAILED, (error as Error).message) : error;
@@ -54,20 +67,58 @@ export async function withRepository(
   }
 }
 
+/**
+ * The newest backup from before a time that is wanted. It stops at an unreadable one that may be that backup (B12).
+ * @throws BackupProblem
+ */
+export async function newestBackup(
+  repository: BackupRepository,
+  { untilMs = Infinity, isWanted = (_: BackupSummary): boolean => true, flag = '--backup ID' } = {},
+): Promise<BackupManifest | undefined> {
+  let unreadable: DamagedFile | undefined;
+  let wayOn = 'No older backup can be read instead';
+  for (const id of (await repository.ids()).toReversed()) {
+    if (timeMsOfId(id) > untilMs) continue;
+    const manifest = await repository.tryManifest(id);
+    if (manifest instanceof LaterBackup && !isWanted(manifest.summary)) continue;
+    if (manifest instanceof DamagedFile) unreadable ??= manifest;
+    else if (isWanted(manifest)) {
+      if (unreadable === undefined) return manifest;
+      wayOn = `To use the older backup of ${timeText(manifest.takenAtMs)} instead, give ${flag.replace('ID', id)}`;
+      break;
+    }
+  }
+  if (unreadable !== undefined) throw new BackupProblem(`${unreadable.message}. ${wayOn}`);
+  return undefined;
+}
+
 /** The backup whose id begins so, or the newest. @throws BackupProblem */
 export async function backupToRestore(
   repository: BackupRepository,
   given: string,
   terminal: Pick<Terminal, 'error'>,
 ): Promise<BackupManifest> {
-  const manifest = await repository.manifest(await repository.find(given));
-  if (given !== '') return manifest;
+  tellOfKeptVersions(repository, terminal);
+  const found = await repository.find(given);
+  if (given !== '') return await repository.manifest(found);
+  warnIfBlind(repository, terminal);
+  const manifest = (await newestBackup(repository)) ?? (await repository.manifest(found));
   const { id, gaps, clusterId } = manifest;
   if (gaps.length > 0)
     throw new BackupProblem(
       `the newest backup lacks ${gaps.join('; ')}. Choose it with --backup ${id}, or an older one from \`synod backup list\``,
     );
-  if ((await listBackups(repository)).backups.some((other) => other.clusterId !== clusterId))
+  const { files } = repository;
+  const { onFirstUse } = files;
+  files.onFirstUse = undefined;
+  // The other backups are read only for these warnings, so their faults stop nothing.
+  const { backups = [] } = { ...(await listBackups(repository).catch(() => undefined)) };
+  files.onFirstUse = onFirstUse;
+  if (files.used.size > 0 && !files.used.has(manifestPath(id)))
+    terminal.error(
+      'Warning: somebody has deleted or overwritten older backups, and the newest may be from after that. `synod backup list` shows them.\n',
+    );
+  if (backups.some((other) => other.clusterId !== clusterId))
     terminal.error(`Warning: the target has backups of several clusters. The newest is of ${clusterId}.\n`);
   return manifest;
 }

@@ -11,6 +11,7 @@ import { sizeText } from '../../../base/values/sizes.ts';
 import { BackupProblem, OWN_STORE_PROBLEM } from '../../../services/backup/backup-problem.ts';
 import { actionsOver, type BackupActions } from '../../../services/backup/repository/backup-feed.ts';
 import { createBackup } from '../../../services/backup/repository/create-backup.ts';
+import { leadsToOwnStore } from '../../../services/backup/repository/open-repository.ts';
 import { pruneAfter } from '../../../services/backup/repository/prune.ts';
 import { BACKUP_CALLS } from '../../../services/backup/taking/declared-calls.ts';
 import { DirectoryTarget } from '../../../services/backup/targets/directory-target.ts';
@@ -41,9 +42,7 @@ target lacks is written. A member without a quorum gives what it has.`,
   run(context) {
     const { flags, terminal } = context;
     const retention = retentionOf(flags.keep);
-    // A file of credentials has one secret for both.
-    const secret = context.environment['AWS_SECRET_ACCESS_KEY'];
-    if (/^s3:/i.test(context.words[0] ?? '') && secret && secret === context.client.options.user?.password)
+    if (/^s3:/i.test(context.words[0] ?? '') && leadsToOwnStore(context))
       throw badArguments(OWN_STORE_PROBLEM);
     return withRepository(context, { creates: true }, async (repository, progress) => {
       const client = await bestMember(context.client);
@@ -57,6 +56,7 @@ target lacks is written. A member without a quorum gives what it has.`,
           temporaryDirectory: tmpdir(),
           progress: ({ share, doing, bytes, writtenBytes }) =>
             progress(share, `${doing}, ${sizeText(bytes)} so far, ${sizeText(writtenBytes)} written`),
+          warn: (text) => terminal.error(`Warning: ${text}.\n`),
           interrupted: terminal.interrupted,
         });
         const { address } = repository.target;

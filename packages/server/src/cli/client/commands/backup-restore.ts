@@ -1,8 +1,10 @@
 /** `synod backup restore`: creates the data directory of a new cluster's member from a backup. Needs no server. */
 
+import { counted } from '@synod/dashboard/text/quantities.ts';
 import { CAPABILITIES } from '../../../capabilities/list.ts';
 import { restoreCluster } from '../../../member/restore-cluster.ts';
 import { summaryOf } from '../../../services/backup/repository/manifest.ts';
+import { noteOrigin } from '../../../services/undo/backup-places.ts';
 import { clientCommand } from '../../../terminal/commands/client-command.ts';
 import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
 import { report } from '../../../terminal/commands/own-commands.ts';
@@ -49,9 +51,14 @@ start the members with the same flags, and with those of the capabilities that t
       });
       warnOfGaps(terminal, manifest);
       const { dataDirectory } = member;
-      return report(context, { backup: summaryOf(manifest), dataDirectory, revision, leftOut }, [
+      noteOrigin(dataDirectory, repository, manifest, flags['backup-key-file']);
+      const keptFiles = repository.keptFilesOf(manifest);
+      return report(context, { backup: summaryOf(manifest), dataDirectory, revision, leftOut, keptFiles }, [
         `Restored backup ${manifest.id} into ${dataDirectory}, at revision ${revision}`,
         `It has ${parts.map(({ name }) => name).join(', ')}`,
+        ...(keptFiles.length > 0
+          ? [`Read from versions that the bucket has kept: ${counted(keptFiles.length, 'file')}`]
+          : []),
         ...(leftOut.length > 0 ? [`Left out: ${leftOut.join(', ')}`] : []),
       ]);
     }),

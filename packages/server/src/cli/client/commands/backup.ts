@@ -3,11 +3,11 @@
 import { fromLaterRelease, releaseOf } from '@synod/coordination/state/later-release.ts';
 import { sizeText } from '../../../base/values/sizes.ts';
 import { needsLaterRelease } from '../../../services/backup/repository/manifest.ts';
-import { listBackups, type Pruned, prune } from '../../../services/backup/repository/prune.ts';
-import { LaterBackup } from '../../../services/backup/repository/repository.ts';
+import { warnIfBlind } from '../../../services/backup/repository/open-repository.ts';
+import { chooseExpired, listBackups, type Pruned, prune } from '../../../services/backup/repository/prune.ts';
+import { addressOf, LaterBackup, manifestPath } from '../../../services/backup/repository/repository.ts';
 import {
   type BackupRetention,
-  expiredOf,
   parseRetention,
   RETENTION_FORM,
 } from '../../../services/backup/repository/retention.ts';
@@ -37,6 +37,7 @@ export const backupList = clientCommand({
         ...backup,
         needsRelease: backup.clusterVersion === undefined ? undefined : releaseOf(backup.clusterVersion),
       }));
+      const hidden = backups.map(({ id }) => id).filter((id) => repository.files.used.has(manifestPath(id)));
       const rows = backups.map((backup) => [
         backup.id,
         backup.clusterId,
@@ -47,6 +48,7 @@ export const backupList = clientCommand({
           backup.isScheduled ? 'scheduled' : 'by hand',
           ...(backup.withoutQuorum.length > 0 ? ['without a quorum'] : []),
           ...(backup.gaps.length > 0 ? ['incomplete'] : []),
+          ...(hidden.includes(backup.id) ? ['from a kept version'] : []),
         ].join(', '),
         backup.release ?? '-',
         backup.needsRelease === undefined ? '-' : `${backup.needsRelease} or later`,
@@ -54,10 +56,10 @@ export const backupList = clientCommand({
       const titles = ['ID', 'Cluster', 'Revision', 'Size', 'Written', 'Taken', 'Release', 'Needs'];
       report(
         context,
-        { backups, damaged: damaged.map(({ path }) => path), locked },
+        { backups, damaged: damaged.map(({ path }) => path), locked, hidden },
         columns(context, titles, rows),
       );
-      warnOfOtherKeys(context.terminal, locked);
+      warnOfOtherKeys(context.terminal, 'Warning', locked);
       for (const { message } of damaged) context.terminal.error(`Error: ${message}\n`);
       return damaged.length === 0 ? EXIT_OK : EXIT_FAILED;
     }),
@@ -75,28 +77,47 @@ export const backupVerify = clientCommand({
     if (flags.all && flags.backup !== '') throw badArguments('give --all or --backup, not both');
     return withRepository(context, {}, async (repository, progress) => {
       const chosen = await repository.find(flags.backup);
+      warnIfBlind(repository, terminal);
       const backups = [];
       const listed = flags.all ? await listBackups(repository) : undefined;
       const locked = listed?.locked ?? [];
-      warnOfOtherKeys(terminal, locked);
+      warnOfOtherKeys(terminal, 'Error', locked);
       const later = listed?.backups.filter(needsLaterRelease) ?? [];
       for (const { id, clusterVersion } of later)
         terminal.error(
           `Error: the backup ${id} ${fromLaterRelease({ clusterVersion: clusterVersion! })} to verify it.\n`,
         );
       for (const id of flags.all ? await repository.ids() : [chosen]) {
-        if ((locked.includes(id) && id !== chosen) || later.some((one) => one.id === id)) continue;
+        if (locked.includes(id) || later.some((one) => one.id === id)) continue;
         const found = await verifyBackup(repository, id, (share) => progress(share, id));
-        backups.push({ id, damaged: found.map(({ path, message }) => ({ path, message })) });
+        const needsKept = found.length === 0 && repository.files.used.size > 0;
+        const keptFiles = needsKept ? repository.keptFilesOf(await repository.manifest(id)) : [];
+        backups.push({
+          id,
+          damaged: found.map(({ path, finding }) => ({ path, message: finding })),
+          keptFiles,
+        });
       }
-      const lines = backups.flatMap(({ id, damaged }) => [
-        `Backup ${id} ${damaged.length === 0 ? 'is sound' : 'cannot be restored:'}`,
-        ...damaged.map(({ message }) => `  ${message}`),
-      ]);
-      report(context, { backups }, lines);
-      if (backups.every(({ damaged }) => damaged.length === 0))
-        return later.length === 0 ? EXIT_OK : EXIT_FAILED;
-      terminal.error('Error: delete the damaged files, and take a new backup. It writes their data again.\n');
+      const lines = backups.flatMap(({ id, damaged, keptFiles }) => {
+        if (damaged.length > 0)
+          return [`Backup ${id} cannot be restored:`, ...damaged.map(({ message }) => `  ${message}`)];
+        if (keptFiles.length === 0) return `Backup ${id} is sound`;
+        const files = keptFiles.map((path) => `  ${addressOf(repository.target, path)}`);
+        return [
+          `Backup ${id} can be restored, but only while the bucket keeps earlier versions of:`,
+          ...files,
+        ];
+      });
+      report(context, { backups, locked }, lines);
+      if (backups.some(({ damaged }) => damaged.length > 0))
+        terminal.error(
+          'Error: delete the damaged files, and take a new backup. It writes their data again. To restore an older backup, find a sound one with --all.\n',
+        );
+      else if (backups.some(({ keptFiles }) => keptFiles.length > 0))
+        terminal.error(
+          'Error: find out who has deleted or overwritten these files. Then take a new backup. It writes their data again.\n',
+        );
+      else if (later.length + locked.length === 0) return EXIT_OK;
       return EXIT_FAILED;
     });
   },
@@ -120,18 +141,23 @@ export const backupPrune = clientCommand({
         const manifest = await repository.tryManifest(id);
         if (manifest instanceof LaterBackup) throw manifest;
       }
-      const ids = retention ? expiredOf((await listBackups(repository)).backups, retention) : named;
+      const { ids, doubt } = retention
+        ? await chooseExpired(repository, retention)
+        : { ids: named, doubt: undefined };
       const pruned = await prune(repository, ids);
       const hint = keep === '' && backup === '' ? ['No backup is removed without --keep or --backup'] : [];
       report(context, pruned, [...prunedLines(pruned), ...hint]);
-      return pruned.removed.length === ids.length ? EXIT_OK : EXIT_FAILED;
+      if (doubt !== undefined) context.terminal.error(`Error: ${doubt}.\n`);
+      return pruned.removed.length === ids.length && doubt === undefined ? EXIT_OK : EXIT_FAILED;
     });
   },
 });
 
-function warnOfOtherKeys(terminal: Terminal, ids: readonly string[]): void {
+function warnOfOtherKeys(terminal: Terminal, level: 'Warning' | 'Error', ids: readonly string[]): void {
   for (const id of ids)
-    terminal.error(`Warning: the backup ${id} is left out, because the key file lacks its key.\n`);
+    terminal.error(
+      `${level}: the backup ${id} is left out, because the key file lacks its key. Add the line of that key, or remove the backup with \`synod backup prune --backup\`.\n`,
+    );
 }
 
 export function retentionOf(text: string): BackupRetention | undefined {

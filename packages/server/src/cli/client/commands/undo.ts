@@ -14,8 +14,10 @@ import type {
   UndoSubject,
 } from '../../../host/contract/undo.ts';
 import { BackupProblem } from '../../../services/backup/backup-problem.ts';
-import { listBackups } from '../../../services/backup/repository/prune.ts';
-import type { BackupRepository } from '../../../services/backup/repository/repository.ts';
+import type { BackupManifest, BackupSummary } from '../../../services/backup/repository/manifest.ts';
+import { warnIfBlind } from '../../../services/backup/repository/open-repository.ts';
+import { type BackupRepository, EmptyTarget } from '../../../services/backup/repository/repository.ts';
+import { ClusterBackups, SOURCE_FLAGS } from '../../../services/undo/cluster-backups.ts';
 import { UNDO_CALLS } from '../../../services/undo/serve-undo.ts';
 import { locate, momentText, undoMomentOf } from '../../../services/undo/undo-moment.ts';
 import { EXAMPLES_MAX, planUndo } from '../../../services/undo/undo-plan.ts';
@@ -30,14 +32,13 @@ import { callService, firstWord, report } from '../../../terminal/commands/own-c
 import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { shellWord } from '../../../terminal/process/help-layout.ts';
 import { bytesOf } from '../argument-bytes.ts';
-import { KEY_FLAG, progressOn, warnOfGaps, withRepository } from '../backup/backup-command.ts';
+import { newestBackup, progressOn, warnOfGaps, withBackups } from '../backup/backup-command.ts';
 import { confirm } from '../confirm.ts';
 
 const FLAGS = {
   at: momentFlag('the moment: an age ("10m ago"), a time (14:30, 2027-03-01T12:00Z) or a revision'),
-  from: textFlag('a target with backups, for a moment that the history does not have'),
-  backup: textFlag('instead of --at: the id of a backup in that target, or its beginning'),
-  ...KEY_FLAG,
+  backup: textFlag('instead of --at: the id of a backup, or its beginning'),
+  ...SOURCE_FLAGS,
   namespace: textFlag('work in this namespace of the cluster'),
   'dry-run': booleanFlag('list every change, and make none'),
   yes: booleanFlag('do not ask'),
@@ -69,7 +70,7 @@ export function undoCommand(kind: UndoKind): ClientCommand {
     description:
       'It shows what would change, and asks. The changes are new writes, and it prints the command that undoes them. The exit code is 1 if it leaves something that others wrote meanwhile.',
     flags: (kind.protocols ? FLAGS : ofCluster) as typeof FLAGS,
-    examples: ['"10m ago"', '"yesterday 18:00" --from /mnt/backups'].map(
+    examples: ['"10m ago"', '"yesterday 18:00"', '1w --from /mnt/backups'].map(
       (at) => `synod undo ${kind.name} ${kind.examplePath} --at ${at}`,
     ),
     run: (context) => run(context, kind),
@@ -77,11 +78,10 @@ export function undoCommand(kind: UndoKind): ClientCommand {
 }
 
 async function run(context: UndoContext, kind: UndoKind): Promise<number> {
-  const { at, from, backup, namespace } = context.flags;
+  const { at, backup, namespace } = context.flags;
   const path = bytesOf(firstWord(context, 'one path'));
   if ((at === '') === (backup === ''))
     throw badArguments('give either --at, such as --at "10m ago", or --backup');
-  if (backup !== '' && from === '') throw badArguments('--backup needs the target that has it: add --from');
   const cluster = await callService(context, UNDO_CALLS, 'identify', { of: namespace });
   if (cluster.protocol !== undefined && !kind.protocols?.includes(cluster.protocol))
     throw badArguments(
@@ -109,30 +109,61 @@ async function run(context: UndoContext, kind: UndoKind): Promise<number> {
       flags: { at: `${past.position}` },
     });
   }
-  if (from === '' || moment.position !== undefined)
+  const backups = await ClusterBackups.ask(context);
+  const isKnown = backups.addresses().length > 0;
+  if (!isKnown && backup !== '') throw badArguments('--backup needs the target that has it: add --from');
+  if (!isKnown || moment.position !== undefined)
     throw new CommandFailure(
       EXIT_FAILED,
-      'the history does not have that moment. To read a backup, give a time and --from TARGET',
+      `the history does not have that moment. To read a backup, give a time${isKnown ? '' : ' and --from TARGET'}`,
     );
-  return await withRepository({ ...context, words: [from] }, {}, (repository) =>
-    fromBackup(undo, repository, moment),
+  return await withBackups(context.terminal, async () =>
+    fromBackup(undo, await chooseBackup(undo, backups, moment)),
   );
 }
 
-async function fromBackup(undo: Undo, repository: BackupRepository, { timeMs }: UndoMoment): Promise<number> {
+interface ChosenBackup {
+  readonly repository: BackupRepository;
+  readonly manifest: BackupManifest;
+}
+
+/** @throws BackupProblem */
+async function chooseBackup(
+  { context, cluster }: Undo,
+  backups: ClusterBackups,
+  { timeMs }: UndoMoment,
+): Promise<ChosenBackup> {
+  const { flags, terminal } = context;
+  const { origin } = backups;
+  // What the earlier cluster wrote after its restored backup never was in this one.
+  const isWanted = ({ clusterId, takenAtMs }: BackupSummary): boolean =>
+    clusterId === cluster.clusterId ||
+    (clusterId === origin?.clusterId && (timeMs! < origin.restoredAtMs || takenAtMs <= origin.takenAtMs));
+  const addresses = backups.addresses(timeMs);
+  for (const address of addresses) {
+    const isLast = address === addresses.at(-1);
+    const repository = await backups.open(address).catch((error: Error) => {
+      if (isLast || !(error instanceof EmptyTarget)) throw error;
+      terminal.error(`Warning: ${error.message}.\n`);
+    });
+    if (!repository) continue;
+    if (timeMs !== undefined) {
+      warnIfBlind(repository, terminal);
+      const flag = '--backup ID in the place of --at';
+      const manifest = await newestBackup(repository, { untilMs: timeMs, isWanted, flag });
+      if (manifest !== undefined) return { repository, manifest };
+    } else if (isLast || (await repository.ids()).some((id) => id.startsWith(flags.backup)))
+      return { repository, manifest: await repository.manifest(await repository.find(flags.backup)) };
+  }
+  throw new BackupProblem(
+    `neither the history nor a backup of this cluster in ${addresses.join(' or ')} reaches back to that time. Choose a backup from \`synod backup list\`, and give --backup instead of --at`,
+  );
+}
+
+async function fromBackup(undo: Undo, { repository, manifest }: ChosenBackup): Promise<number> {
   const { flags, terminal } = undo.context;
   const { clusterId, namespace = flags.namespace } = undo.cluster;
-  const id =
-    timeMs === undefined
-      ? await repository.find(flags.backup)
-      : (await listBackups(repository)).backups.findLast(
-          (one) => one.clusterId === clusterId && one.takenAtMs <= timeMs,
-        )?.id;
-  if (id === undefined)
-    throw new BackupProblem(
-      'neither the history nor a backup of this cluster reaches back to that time. Choose a backup from `synod backup list`, and give --backup instead of --at',
-    );
-  const manifest = await repository.manifest(id);
+  const { id } = manifest;
   warnOfGaps(terminal, manifest);
   const { OpenedBackup } = await import('../backup/opened-backup.ts');
   const past = new OpenedBackup(repository, manifest, namespace);

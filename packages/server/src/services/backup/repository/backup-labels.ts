@@ -2,6 +2,7 @@
  * The order and the keys of a target's backups. Each backup has a label: an empty file whose name holds the backup's number and the
  * name of its key. One listing therefore gives both, without a clock and without a key.
  */
+import type { FolderNames } from './kept-files.ts';
 import { BACKUP_ID } from './manifest.ts';
 
 /** Each manifest has an empty file with this ending beside it, so that its loss is noticed. */
@@ -13,6 +14,8 @@ export interface BackupLabel {
   /** Infinity: an earlier release wrote the backup. It is newer than the others, because a writer first labels all that it finds. */
   readonly number: number;
   readonly keyName: string;
+  /** Its files were deleted, but not by a pruning, and the bucket has kept them. */
+  readonly isHidden?: boolean;
 }
 
 export function labelPath({ id, number, keyName }: BackupLabel): string {
@@ -20,7 +23,9 @@ export function labelPath({ id, number, keyName }: BackupLabel): string {
 }
 
 /** Oldest first. Backups without a label have the target's first key. */
-export function labelsOf(fileNames: readonly string[], firstKeyName: string): BackupLabel[] {
+export function labelsOf({ current, hidden, writtenMs }: FolderNames, firstKeyName: string): BackupLabel[] {
+  // A hidden witness may outlast the kept version of its manifest.
+  const fileNames = [...hidden.filter((name) => !name.endsWith(WITNESS)), ...current];
   const labels = new Map<string, BackupLabel>();
   for (const id of fileNames.map((name) => name.replace(WITNESS, '')).sort())
     if (BACKUP_ID.test(id)) labels.set(id, { id, number: Infinity, keyName: firstKeyName });
@@ -28,5 +33,18 @@ export function labelsOf(fileNames: readonly string[], firstKeyName: string): Ba
     const [, id = '', number, keyName = ''] = LABEL.exec(name) ?? [];
     if (labels.has(id)) labels.set(id, { id, number: Number(number), keyName });
   }
-  return [...labels.values()].sort((one, other) => one.number - other.number || 0);
+  const shownIds = new Set(current.map((name) => name.replace(WITNESS, '')));
+  const shown = [...labels.values()].filter(({ id }) => shownIds.has(id));
+  // S3 gives its times in whole seconds.
+  const isLater = (one: string, other: string) =>
+    (writtenMs(one) - writtenMs(other) || one.localeCompare(other)) > 0;
+  // A writer that cannot see the hidden backups gives their numbers again.
+  const placeOf = ({ id, number }: BackupLabel): number => {
+    const later = shownIds.has(id) ? [] : shown.filter((one) => isLater(one.id, id));
+    return Math.min(number, ...later.map((one) => one.number - 0.5));
+  };
+  return [...labels.values()]
+    .map((label) => ({ label: { ...label, isHidden: !shownIds.has(label.id) }, place: placeOf(label) }))
+    .sort((one, other) => one.place - other.place || 0)
+    .map(({ label }) => label);
 }

@@ -1,6 +1,7 @@
 /** Finds out, at a bounded cost, whether the backups in a target can still be restored. It runs after each scheduled backup. */
+import { counted } from '@synod/dashboard/text/quantities.ts';
 import { BackupProblem } from '../backup-problem.ts';
-import { CHECKED_BACKUPS_MAX, REREAD_BYTES_MIN } from './limits.ts';
+import { CHECKED_BACKUPS_MAX, REREAD_BYTES_MIN, REREAD_OVERWRITTEN_MAX } from './limits.ts';
 import { type BackupRepository, DamagedFile, LaterBackup, LockedBackup, packPath } from './repository.ts';
 import { verifyBackup } from './verify-backup.ts';
 
@@ -33,7 +34,8 @@ export async function checkTarget(
   const added = new Set((await packsOf(repository, id)).filter((pack) => !verified.has(pack)));
   const turns = nextTurns(await turnsOf(repository, others), last.cursor ?? '', share);
   const sizes = await repository.packSizes();
-  const suspects = new Set(last.damaged);
+  const overwritten = [...repository.keptPacks.keys()].filter((pack) => sizes.has(pack));
+  const suspects = new Set([...last.damaged, ...overwritten.slice(0, REREAD_OVERWRITTEN_MAX).map(packPath)]);
   const harms = new Map<string, DamagedFile[]>();
   // Oldest first, so that damage is followed into the later backups that use the same pack.
   for (const one of [...others, id]) {
@@ -52,7 +54,7 @@ export async function checkTarget(
   if (!kept.has(id))
     throw new BackupProblem(`${id} has vanished from ${repository.target.address}. Check the mount`);
   const lasting = [...harms].flatMap(([one, found]) => (kept.has(one) ? [found] : []));
-  const cause = lasting.at(-1)?.[0]?.message;
+  const cause = lasting.at(-1)?.[0]?.finding;
   const paths = new Set(lasting.flat().map(({ path }) => path));
   return {
     verifiedId: harms.has(id) ? last.verifiedId : id,
@@ -60,6 +62,18 @@ export async function checkTarget(
     damaged: [...sizes.keys()].map(packPath).filter((path) => paths.has(path)),
     unrestorable: cause === undefined ? undefined : { count: lasting.length, cause },
   };
+}
+
+/** What to tell the operator if this process has met backups that need kept versions. */
+export async function keptVersionsWarning(repository: BackupRepository): Promise<string | undefined> {
+  if (repository.files.used.size === 0) return undefined;
+  const hit: string[] = [];
+  for (const id of (await repository.ids()).slice(-CHECKED_BACKUPS_MAX)) {
+    const manifest = await repository.tryManifest(id);
+    if (!(manifest instanceof DamagedFile) && repository.keptFilesOf(manifest).length > 0) hit.push(id);
+  }
+  if (hit.length === 0) return undefined;
+  return `Somebody has deleted or overwritten files of ${counted(hit.length, 'backup')} in ${repository.target.address}, up to ${hit.at(-1)}. They can be restored only while the bucket keeps the earlier versions. Find out who did it, and replace the credentials. This warning ends when those backups are pruned`;
 }
 
 /** @param turns sorted by pack, so that the cursor outlasts the removal of its pack */

@@ -15,12 +15,12 @@ import {
   type StoredPart,
   summaryOf,
 } from './manifest.ts';
+import { type RetentionOrder, retainPacks } from './pack-retention.ts';
 import { PackWriter } from './pack-writer.ts';
 import { type BackupRepository, DamagedFile, packPath } from './repository.ts';
 import { RepositoryLock } from './repository-lock.ts';
 
-export interface BackupOrder {
-  readonly repository: BackupRepository;
+export interface BackupOrder extends RetentionOrder {
   readonly member: BackupActions;
   readonly isScheduled: boolean;
   readonly allowsGaps: boolean;
@@ -28,7 +28,6 @@ export interface BackupOrder {
   readonly damaged?: readonly string[];
   readonly temporaryDirectory: string;
   readonly progress: (progress: BackupProgress) => void;
-  readonly interrupted: AbortSignal;
 }
 
 export interface BackupProgress {
@@ -83,11 +82,13 @@ async function write(order: BackupOrder, begun: BegunBackup, lock: RepositoryLoc
   repository.target.keepFree?.(keptFree);
   const { number, earlierIds } = await repository.prepareBackup();
   const sizes = await repository.packSizes();
-  for (const pack of sizes.keys()) if (order.damaged?.includes(packPath(pack))) sizes.delete(pack);
+  for (const pack of sizes.keys())
+    if (order.damaged?.includes(packPath(pack)) || repository.keptPacks.has(pack)) sizes.delete(pack);
   const known = new KnownChunks(order.temporaryDirectory);
   const packs = new PackWriter(repository, known, sizes);
   const copier = new PartCopier(order, begun, { known, packs });
   const parts: StoredPart[] = [];
+  let lockedUntilMs: number | undefined;
   try {
     const last = await lastBackup(repository, earlierIds, begun.clusterId);
     if (last !== undefined) await known.learn(repository, last, sizes);
@@ -100,7 +101,8 @@ async function write(order: BackupOrder, begun: BegunBackup, lock: RepositoryLoc
     }
     await packs.flush();
     const [broken] = repository.brokenPacks(packs, await repository.packSizes());
-    if (broken !== undefined) throw new BackupProblem(`${broken.message}. Try again`);
+    if (broken !== undefined) throw new BackupProblem(`${broken.finding}. Try again`);
+    lockedUntilMs = await retainPacks(order, { packs: Object.keys(packs.packs), last, freshPath: lock.path });
     lock.check();
   } catch (error) {
     // The next pruning removes what stays.
@@ -110,7 +112,7 @@ async function write(order: BackupOrder, begun: BegunBackup, lock: RepositoryLoc
     await known.close();
   }
   const { gaps, bytes } = copier;
-  const summary = { id: newBackupId(facts.takenAtMs), ...facts, isScheduled, gaps, bytes };
+  const summary = { id: newBackupId(facts.takenAtMs), ...facts, isScheduled, gaps, bytes, lockedUntilMs };
   const manifest = { ...summary, writtenBytes: packs.writtenBytes, parts, packs: packs.packs };
   await repository.add(manifest, number);
   return summaryOf(manifest);

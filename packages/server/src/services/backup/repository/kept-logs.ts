@@ -17,6 +17,10 @@ const ENDING = '.log1';
 
 export const keptLogPath = (id: string): string => `${FOLDER}/${id}${ENDING}`;
 
+export function unreadableLog({ target }: BackupRepository, id: string): DamagedFile {
+  return new DamagedFile(target, keptLogPath(id), 'is damaged, or has another key');
+}
+
 /** A log is of use only after an older backup. One that was taken by hand does not count, because it may stay for ever. */
 export function isLogNeeded(log: Numbered, backups: readonly Numbered[]): boolean {
   return backups.some(
@@ -42,14 +46,17 @@ export async function keepLog(repository: BackupRepository, id: string, number: 
   }
 }
 
-/** Gives undefined for one that is damaged or has another key. */
-export async function* keptLogs(repository: BackupRepository): AsyncGenerator<KeptLog | undefined> {
-  for (const { name } of await repository.target.list(FOLDER)) {
+/** A log that is damaged or has another key comes without its content. */
+export async function* keptLogs(
+  repository: BackupRepository,
+): AsyncGenerator<{ id: string; log: KeptLog | undefined }> {
+  const { current, hidden } = await repository.files.names(FOLDER);
+  for (const name of [...current, ...hidden]) {
     if (!name.endsWith(ENDING)) continue;
     const path = `${FOLDER}/${name}`;
-    const stored = await repository.target.read(path);
+    const stored = await repository.readSealed(path);
     const json = stored && repository.unseal(stored, path, 0);
-    yield json && JSON.parse(json.toString());
+    yield { id: name.slice(0, -ENDING.length), log: json && JSON.parse(json.toString()) };
   }
 }
 

@@ -17,3 +17,12 @@ export const LOCK_RENEWAL_MS = 60_000;
 /** A lock that was not renewed for this long is of a process that has ended. */
 export const LOCK_STALE_MS = 10 * 60_000;
 export const LOCK_POLL_MS = 500;
+
+/** After a scheduled backup, so many of the packs that have been written twice are read again. */
+export const REREAD_OVERWRITTEN_MAX = 4;
+
+/** The manifest is written after the packs' Object Lock is extended. Their lock allows this much time for that. */
+export const RETENTION_LEAD_MS = 3_600_000;
+/** An extension adds a quarter of the bucket's period, but at most this much. */
+export const RETENTION_SPARE_MS_MAX = 7 * 24 * 3_600_000;
+export const EXTENSIONS_AT_ONCE = 16;

@@ -29,6 +29,8 @@ export interface BackupSummary {
   /** Of the data, and of the packs that this backup has added. */
   readonly bytes: number;
   readonly writtenBytes: number;
+  /** Object Lock keeps all its packs until this time, or longer. */
+  readonly lockedUntilMs?: number | undefined;
 }
 
 export interface BackupManifest extends BackupSummary {
@@ -70,6 +72,11 @@ export const BACKUP_ID = /^\d{8}T\d{6}\.\d{3}Z-[\da-f]{12}$/;
 
 export function newBackupId(takenAtMs: number): string {
   return `${new Date(takenAtMs).toISOString().replace(/[-:]/g, '')}-${randomBytes(6).toString('hex')}`;
+}
+
+/** The `takenAtMs` of a backup, which is thus known without its manifest. */
+export function timeMsOfId(id: string): number {
+  return Date.parse(id.replace(/^(....)(..)(..T..)(..)(.*Z).*/, '$1-$2-$3:$4:$5'));
 }
 
 export function needsLaterRelease({ clusterVersion = 0 }: BackupSummary): boolean {

@@ -1,12 +1,14 @@
 /** Removes backups, and the packs that no backup needs. */
 
 import { TargetRefusal } from '../backup-problem.ts';
-import { isLogNeeded, keepLog, keptLogPath, keptLogs } from './kept-logs.ts';
-import { type BackupSummary, needsLaterRelease, summaryOf } from './manifest.ts';
+import { isLogNeeded, keepLog, keptLogPath, keptLogs, unreadableLog } from './kept-logs.ts';
+import { type BackupSummary, needsLaterRelease, summaryOf, timeMsOfId } from './manifest.ts';
 import { PACK_NAME } from './pack-writer.ts';
 import { type BackupRepository, DamagedFile, LaterBackup, LockedBackup, packPath } from './repository.ts';
 import { RepositoryLock } from './repository-lock.ts';
 import { type BackupRetention, expiredOf } from './retention.ts';
+
+const REMOVE_BY_ID = 'To give such a backup up, run `synod backup prune --backup ID`';
 
 export interface Pruned {
   readonly removed: readonly string[];
@@ -42,9 +44,55 @@ export async function pruneAfter(
   retention: BackupRetention | undefined,
 ): Promise<Pruned> {
   if (retention === undefined) return await prune(repository, []);
-  const { backups } = await listBackups(repository);
-  const alike = backups.filter((other) => other.clusterId === clusterId && other.isScheduled === isScheduled);
-  return await prune(repository, expiredOf(alike, retention));
+  const isAlike = (other: BackupSummary) =>
+    other.clusterId === clusterId && other.isScheduled === isScheduled;
+  const { ids, doubt } = await chooseExpired(repository, retention, isAlike);
+  const pruned = await prune(repository, ids);
+  return { ...pruned, hindrance: pruned.hindrance ?? doubt };
+}
+
+/**
+ * The backups that can go whatever the unreadable ones are (B12). `doubt` says why the rules may remove more.
+ * A backup that lacks a pack or needs kept versions displaces no sound one.
+ */
+export async function chooseExpired(
+  repository: BackupRepository,
+  retention: BackupRetention,
+  counts: (backup: BackupSummary) => boolean = () => true,
+): Promise<{ ids: string[]; doubt: string | undefined }> {
+  const labels = await repository.listLabels();
+  const sizes = await repository.packSizes();
+  const backups = new Map<string, BackupSummary>();
+  const unreadable = new Map<string, DamagedFile>();
+  for (const { id } of labels) {
+    const manifest = await repository.tryManifest(id);
+    if (manifest instanceof LaterBackup) continue;
+    if (manifest instanceof DamagedFile) unreadable.set(id, manifest);
+    else if (counts(manifest)) {
+      const broken = repository.brokenPacks(manifest, sizes).map(({ path }) => path);
+      const gaps = [...manifest.gaps, ...broken, ...repository.keptFilesOf(manifest)];
+      backups.set(id, { ...summaryOf(manifest), gaps });
+    }
+  }
+  const ids = expiredOf([...backups.values()], retention);
+  // An unreadable backup may be of any cluster. It matters if more backups would then expire.
+  const matters = ([alike]: BackupSummary[]): boolean => {
+    const guessed = labels.flatMap(({ id }) =>
+      unreadable.has(id)
+        ? { ...alike!, id, takenAtMs: timeMsOfId(id), gaps: [], withoutQuorum: [] }
+        : (backups.get(id) ?? []),
+    );
+    return expiredOf(guessed, retention).length > ids.length;
+  };
+  const clusters = [...Map.groupBy(backups.values(), ({ clusterId }) => clusterId).values()];
+  if (unreadable.size === 0 || (clusters.length > 0 && !clusters.some(matters)))
+    return { ids, doubt: undefined };
+  const causes = [...unreadable.values()].map(({ message }) => message);
+  const more = causes.length > 1 ? `. \`synod backup list\` names ${causes.length - 1} more` : '';
+  return {
+    ids,
+    doubt: `the rules cannot count a backup that cannot be read: ${causes[0]}${more}. ${REMOVE_BY_ID}`,
+  };
 }
 
 /** Also removes what a backup that was cut short has left. @param ids oldest first */
@@ -76,14 +124,21 @@ async function removeUnusedPacks(
     return { freedBytes, hindrance: 'another backup is being taken, or was killed in the last ten minutes' };
   const unused = await repository.packSizes();
   let hasOtherKeys = false;
+  let firstLocked = Infinity;
   const backups = [];
   for (const { id, number } of await repository.listLabels()) {
     const manifest = await repository.tryManifest(id);
-    if (manifest instanceof LockedBackup) hasOtherKeys = true;
-    else if (manifest instanceof LaterBackup)
+    if (manifest instanceof LockedBackup) {
+      hasOtherKeys = true;
+      // One without a number has the target's first key.
+      firstLocked = Math.min(firstLocked, number < Infinity ? number : 0);
+    } else if (manifest instanceof LaterBackup)
       return { freedBytes, hindrance: `${manifest.message} to prune this target` };
     else if (manifest instanceof DamagedFile)
-      return { freedBytes, hindrance: `${manifest.message}, so nobody knows which packs it needs` };
+      return {
+        freedBytes,
+        hindrance: `${manifest.message}, so nobody knows which packs it needs. ${REMOVE_BY_ID}`,
+      };
     else {
       backups.push({ ...summaryOf(manifest), number });
       for (const pack of Object.keys(manifest.packs)) unused.delete(pack);
@@ -91,11 +146,21 @@ async function removeUnusedPacks(
   }
   let hindrance: string | undefined;
   // After the backups, because another pruner writes a log before it removes the backup.
-  for await (const log of keptLogs(repository)) {
+  for await (const { id, log } of keptLogs(repository)) {
+    // A log that follows a backup with another key usually has that key too.
+    if (
+      log === undefined &&
+      firstLocked === Infinity &&
+      backups.some((one) => one.isScheduled && one.id < id)
+    )
+      return {
+        freedBytes,
+        hindrance: `${unreadableLog(repository, id).message}, so nobody knows which packs it needs. Add its key to the key file, or delete it`,
+      };
     if (log === undefined) hasOtherKeys = true;
-    else if (needsLaterRelease(log) || isLogNeeded(log, backups))
+    else if (needsLaterRelease(log) || firstLocked < log.number || isLogNeeded(log, backups))
       for (const pack of Object.keys(log.packs)) unused.delete(pack);
-    else hindrance ??= await refusalOf(repository.target.remove(keptLogPath(log.id)));
+    else hindrance ??= await refusalOf(repository.files.remove(keptLogPath(id)));
   }
   for (const [pack, bytes] of unused) {
     const isOurs = !hasOtherKeys || repository.seals.some(({ keyName }) => pack.startsWith(keyName));

@@ -40,6 +40,11 @@ export class RepositoryLock {
     return lock;
   }
 
+  /** Of the file that was written last. */
+  get path(): string {
+    return `locks/${this.file}`;
+  }
+
   /** Whether another process holds a lock for this purpose. Removes stale locks. */
   async meets(purpose: Purpose): Promise<boolean> {
     const { target, file } = this;

@@ -1,9 +1,10 @@
 /** The backups in one target: its files, and how they are read (docs/internals/spec/backup.md). */
 import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 import { awaitedLater } from '../../../base/runtime/awaited-later.ts';
-import { BackupProblem, TargetRefusal } from '../backup-problem.ts';
-import type { BackupTarget } from '../targets/backup-target.ts';
+import { BackupProblem, NO_VERSION_LISTING, TargetRefusal } from '../backup-problem.ts';
+import type { BackupTarget, FileVersion } from '../targets/backup-target.ts';
 import { type BackupLabel, labelPath, labelsOf, WITNESS } from './backup-labels.ts';
+import { KeptFiles } from './kept-files.ts';
 import { OPENED_BYTES, PACK_BYTES } from './limits.ts';
 import {
   type BackupManifest,
@@ -18,17 +19,26 @@ import { BackupSeal, keyNameOf } from './seal.ts';
 const DESCRIPTION = 'repository.json';
 const FORMAT = 'synod backups';
 const VERSION = 1;
+const CHOOSE_SOUND = 'Find a sound backup with `synod backup verify --all`, and choose it with --backup';
 
 export const packPath = (pack: string): string => `packs/${pack}`;
-const manifestPath = (id: string): string => `backups/${id}`;
+export const manifestPath = (id: string): string => `backups/${id}`;
+
+export function addressOf({ address }: BackupTarget, path: string): string {
+  return `${address.replace(/\/?(\?at=.*)?$/, '')}/${path}`;
+}
 
 /** A file of the repository is missing or has other bytes than were written. */
 export class DamagedFile extends BackupProblem {
   readonly path: string;
+  /** The message without the way on for somebody who restores. */
+  readonly finding: string;
 
-  constructor({ address }: BackupTarget, path: string, harm: string) {
-    super(`${address.replace(/\/$/, '')}/${path} ${harm}`);
+  constructor(target: BackupTarget, path: string, harm: string) {
+    const finding = `${addressOf(target, path)} ${harm}`;
+    super(path.startsWith(packPath('')) ? `${finding}. ${CHOOSE_SOUND}` : finding);
     this.path = path;
+    this.finding = finding;
   }
 }
 
@@ -45,11 +55,21 @@ export class LaterBackup extends DamagedFile {
   }
 }
 
-export class EmptyTarget extends BackupProblem {}
+export class EmptyTarget extends BackupProblem {
+  constructor({ target, files }: BackupRepository) {
+    const remedy = files.isBlind
+      ? `. The bucket may have kept deleted ones, but ${NO_VERSION_LISTING}`
+      : `. To read the bucket as it was before a pruning, add ?at=TIME to its address`;
+    super(`${target.address} has no backups${target.hasVersions?.() ? remedy : ''}`);
+  }
+}
 
 /** All methods reject with BackupProblem. */
 export class BackupRepository {
   readonly target: BackupTarget;
+  readonly files: KeptFiles;
+  /** The kept versions of packs, by name, as `packSizes` listed them last. */
+  keptPacks: ReadonlyMap<string, readonly FileVersion[]> = new Map();
   /** For new backups. */
   readonly seal: BackupSeal;
   /** For reading. The seal that has fitted last comes first. */
@@ -62,6 +82,7 @@ export class BackupRepository {
 
   private constructor(target: BackupTarget, seals: BackupSeal[], keyCheck: string | null) {
     this.target = target;
+    this.files = new KeptFiles(target);
     this.seals = keyCheck === null ? [new BackupSeal(undefined)] : seals;
     this.seal = this.seals[0]!;
     this.keyCheck = keyCheck;
@@ -77,9 +98,12 @@ export class BackupRepository {
     const seals = passphrases.map((passphrase) => new BackupSeal(passphrase));
     const text = await target.read(DESCRIPTION);
     const described = text && keyCheckIn(target, text);
-    const isLost = described === undefined && (await new BackupRepository(target, [], null).ids()).length > 0;
+    const plain = new BackupRepository(target, [], null);
+    const found = described === undefined ? await plain.listLabels() : [];
+    // A target that was emptied may begin again with another key.
+    const isLost = found.some(({ isHidden }) => !(creates && isHidden && text === undefined));
     const isNew = described === undefined && !isLost;
-    if (isNew && !creates) throw new EmptyTarget(`${address} has no backups`);
+    if (isNew && !creates) throw new EmptyTarget(plain);
     if (isNew && text !== undefined)
       throw new DamagedFile(
         target,
@@ -87,7 +111,7 @@ export class BackupRepository {
         'is damaged, or is not a file of Synod. Remove it, or use another target',
       );
     let keyCheck = isNew ? (seals[0]?.keyCheck ?? null) : described;
-    if (keyCheck === undefined) keyCheck = await BackupRepository.findKeyCheck(target, seals);
+    if (keyCheck === undefined) keyCheck = await plain.findKeyCheck(seals);
     if (keyCheck === null && seals.length > 0 && !mayBePlain)
       throw new BackupProblem(`${address} is not encrypted. Leave the key file out, or use a new target`);
     if (keyCheck !== null && seals.length === 0)
@@ -111,20 +135,17 @@ export class BackupRepository {
   }
 
   /** Finds the target's key by the manifests that it opens. */
-  private static async findKeyCheck(
-    target: BackupTarget,
-    seals: readonly BackupSeal[],
-  ): Promise<string | null> {
-    const plain = new BackupRepository(target, [], null);
-    for (const path of (await plain.ids()).map(manifestPath)) {
-      const stored = await target.read(path);
-      const seal = [...seals, plain.seal].find((one) => stored && one.open(stored, path, 0));
+  private async findKeyCheck(seals: readonly BackupSeal[]): Promise<string | null> {
+    for (const path of this.labels.map(({ id }) => manifestPath(id))) {
+      const sealOf = (stored?: Buffer) =>
+        stored && [...seals, this.seal].find((one) => one.open(stored, path, 0));
+      const seal = sealOf(await this.files.read(path, (stored) => sealOf(stored) !== undefined));
       if (seal !== undefined) return seal.keyCheck ?? null;
     }
     throw new DamagedFile(
-      target,
+      this.target,
       DESCRIPTION,
-      'is missing or damaged, and no backup opens. If the target is encrypted, give its key file',
+      `is missing or damaged, and no backup opens. If the target is encrypted, give its key file${this.files.isBlind ? `. The bucket ${NO_VERSION_LISTING}` : ''}`,
     );
   }
 
@@ -142,15 +163,16 @@ export class BackupRepository {
     const labels = await this.listLabels();
     let number = 0;
     for (const label of labels)
-      if (label.number < Infinity) number = label.number;
-      else await this.target.write(labelPath({ ...label, number: ++number }), new Uint8Array());
+      if (label.number < Infinity) number = Math.max(number, label.number);
+      else if (!label.isHidden)
+        await this.target.write(labelPath({ ...label, number: ++number }), new Uint8Array());
     const earlier = labels.filter(({ keyName }) => keyName === this.seal.keyName);
     return { number: number + 1, earlierIds: earlier.map(({ id }) => id).reverse() };
   }
 
   /** A key is often replaced because it has leaked. @throws BackupProblem if the newest backup has a key that was not given */
   requireNewestKey(): void {
-    const newest = this.labels.at(-1);
+    const newest = this.labels.findLast(({ isHidden }) => !isHidden);
     if (newest !== undefined && this.sealNamed(newest.keyName) === undefined)
       throw new BackupProblem(
         `the key file is outdated: the backup ${newest.id} has a newer key. Give the current key file, or use a new target`,
@@ -174,7 +196,7 @@ export class BackupRepository {
     const ids = (await this.ids()).filter((id) => id.startsWith(start));
     const id = ids.at(-1);
     if (id !== undefined && (start === '' || ids.length === 1)) return id;
-    if (start === '') throw new BackupProblem(`${address} has no backups`);
+    if (start === '') throw new EmptyTarget(this);
     throw new BackupProblem(
       `${address} has ${ids.length || 'no'} backups whose id begins with ${JSON.stringify(start)}. See \`synod backup list\``,
     );
@@ -193,7 +215,7 @@ export class BackupRepository {
     if (label !== undefined && this.sealNamed(label.keyName) === undefined)
       return new LockedBackup(target, path, 'has another key. Add the line of that key to the key file');
     try {
-      const stored = await target.read(path);
+      const stored = await this.readSealed(path);
       const json = stored && this.unseal(stored, path, 0);
       if (!json) return new DamagedFile(target, path, stored ? 'is damaged' : 'is missing');
       const manifest: BackupManifest = JSON.parse(json.toString());
@@ -202,6 +224,18 @@ export class BackupRepository {
       if (!(error instanceof TargetRefusal)) throw error;
       return new DamagedFile(target, path, `cannot be read (${error.message})`);
     }
+  }
+
+  /** The stored form of a manifest or a log. */
+  readSealed(path: string): Promise<Buffer | undefined> {
+    return this.files.read(path, (stored) => this.unseal(stored, path, 0) !== undefined);
+  }
+
+  /** The files of a backup for which kept versions have stood in so far. */
+  keptFilesOf({ id, packs }: BackupManifest): string[] {
+    return [manifestPath(id), ...Object.keys(packs).map(packPath)].filter((path) =>
+      this.files.used.has(path),
+    );
   }
 
   async add(manifest: BackupManifest, number: number): Promise<void> {
@@ -213,24 +247,29 @@ export class BackupRepository {
   }
 
   async forget(id: string): Promise<void> {
-    await this.target.remove(manifestPath(id) + WITNESS);
-    await this.target.remove(manifestPath(id));
+    await this.files.remove(manifestPath(id) + WITNESS, manifestPath(id));
     const label = this.labels.find((one) => one.id === id);
     // A label can be younger than its backup, and so be retained for longer. It does no harm by itself.
     if (label !== undefined) await this.target.remove(labelPath(label)).catch(() => {});
   }
 
-  /** By name. */
+  /** Of the current versions, by name. */
   async packSizes(): Promise<Map<string, number>> {
-    return new Map((await this.target.list('packs')).map(({ name, bytes }) => [name, bytes]));
+    const packs = await this.target.list('packs');
+    this.keptPacks = await this.files.list('packs');
+    return new Map(packs.map(({ name, bytes }) => [name, bytes]));
   }
 
-  /** The packs of a backup that are missing or have another size. Reads none of them. */
+  /** The packs of a backup that are missing or have another size, and have no kept version. Reads none of them. */
   brokenPacks({ packs }: Pick<BackupManifest, 'packs'>, sizes: ReadonlyMap<string, number>): DamagedFile[] {
     return Object.entries(packs).flatMap(([pack, { bytes }]) => {
       const found = sizes.get(pack);
+      if (found === bytes) return [];
       const harm = found === undefined ? 'is missing' : `has ${found} bytes where it should have ${bytes}`;
-      return found === bytes ? [] : new DamagedFile(this.target, packPath(pack), harm);
+      if (!this.keptPacks.get(pack)?.some((kept) => kept.bytes === bytes))
+        return new DamagedFile(this.target, packPath(pack), harm);
+      this.files.use(packPath(pack));
+      return [];
     });
   }
 
@@ -266,11 +305,7 @@ export class BackupRepository {
 
   /** Oldest first. */
   async listLabels(): Promise<readonly BackupLabel[]> {
-    const files = await this.target.list('backups');
-    this.labels = labelsOf(
-      files.map(({ name }) => name),
-      keyNameOf(this.keyCheck),
-    );
+    this.labels = labelsOf(await this.files.names('backups'), keyNameOf(this.keyCheck));
     return this.labels;
   }
 
@@ -296,12 +331,13 @@ export class BackupRepository {
     for (const [pack, ofPack] of Map.groupBy(chunks, ([, pack]) => pack)) {
       const start = Math.min(...ofPack.map(([, , offset]) => offset));
       const end = Math.max(...ofPack.map(([, , offset, length]) => offset + length));
-      const span = await target.read(packPath(pack), { start, end });
-      if (span === undefined) throw new DamagedFile(target, packPath(pack), 'is missing');
-      for (const chunk of ofPack) {
-        const [, , offset, length] = chunk;
-        stored.set(chunk, span.subarray(offset - start, offset - start + length));
-      }
+      const path = packPath(pack);
+      const cut = (span: Buffer, [, , offset, length]: StoredChunk) =>
+        span.subarray(offset - start, offset - start + length);
+      const fits = (span: Buffer) => ofPack.every((chunk) => this.unseal(cut(span, chunk), path, chunk[2]));
+      const span = await this.files.read(path, fits, { start, end });
+      if (span === undefined) throw new DamagedFile(target, path, 'is missing');
+      for (const chunk of ofPack) stored.set(chunk, cut(span, chunk));
     }
     return stored;
   }

@@ -7,7 +7,7 @@ import { CallChannel, type ChannelLetter } from '../../../engine/threads/call-ch
 import type { BackupPlan } from '../../../host/member-config.ts';
 import { BackupProblem, EMPTY_TARGET } from '../backup-problem.ts';
 import { actionsOver } from '../repository/backup-feed.ts';
-import { checkTarget } from '../repository/check-target.ts';
+import { checkTarget, keptVersionsWarning } from '../repository/check-target.ts';
 import { createBackup } from '../repository/create-backup.ts';
 import { gapsAfter, spansOf } from '../repository/kept-logs.ts';
 import { pruneAfter } from '../repository/prune.ts';
@@ -41,6 +41,10 @@ async function run(job: BackupJob): Promise<BackupOutcome> {
   const { plan, temporaryDirectory, lastCheck } = job;
   const repository = await openRepository(job);
   const missingId = missingIn(await repository.ids(), job);
+  const { lostDescription } = repository;
+  const troubles = lostDescription
+    ? [`The last backup had to repair the target: ${lostDescription.message}`]
+    : [];
   const summary = await createBackup({
     repository,
     member: actionsOver(schedule.remote.act),
@@ -50,13 +54,10 @@ async function run(job: BackupJob): Promise<BackupOutcome> {
     damaged: lastCheck.damaged,
     temporaryDirectory,
     progress: schedule.tell.progress,
+    warn: (text, { isCertain }) => (isCertain ? troubles.push(text) : schedule.tell.log(text)),
     interrupted: interruption.signal,
   });
   const { id, bytes, writtenBytes } = summary;
-  const { lostDescription } = repository;
-  const troubles = lostDescription
-    ? [`The last backup had to repair the target: ${lostDescription.message}`]
-    : [];
   const note = (what: string) => (error: Error) => void troubles.push(`${what}: ${error.message}`);
   schedule.tell.progress({ doing: 'verifying', share: 1, bytes, writtenBytes });
   const share = plan.intervalMs / plan.verifyPeriodMs;
@@ -77,6 +78,8 @@ async function run(job: BackupJob): Promise<BackupOutcome> {
     );
     if (pruned?.hindrance) schedule.tell.log(`not all old backups are removed: ${pruned.hindrance}`);
   }
+  const hit = await keptVersionsWarning(repository).catch(note('The target could not be checked'));
+  if (hit !== undefined) troubles.push(hit);
   return { summary, missingId, check, troubles, spans, keyWarning: await repository.keyWarning() };
 }
 
@@ -115,7 +118,11 @@ function watched(target: BackupTarget): BackupTarget {
     address: target.address,
     keepFree: (space) => target.keepFree?.(space),
     list: (folder) => watch(() => target.list(folder)),
-    read: (path, span) => watch(() => target.read(path, span)),
+    hasVersions: () => target.hasVersions?.() === true,
+    keptVersions: (folder) => watch(async () => target.keptVersions?.(folder)),
+    retentionOf: (path) => watch(async () => target.retentionOf?.(path)),
+    retain: (path, retention) => watch(async () => target.retain?.(path, retention)),
+    read: (path, span, version) => watch(() => target.read(path, span, version)),
     write: (path, bytes) => watch(() => target.write(path, bytes)),
     remove: (path) => watch(() => target.remove(path)),
   };

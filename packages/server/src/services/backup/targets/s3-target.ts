@@ -7,7 +7,7 @@ import { sleep } from '@synod/runtime/time/waiting.ts';
 import { SAXParser } from 'sax';
 import { authorizationOf, uriEncode } from '../../access-keys/signature-v4.ts';
 import { BackupProblem, TargetRefusal } from '../backup-problem.ts';
-import type { BackupTarget, FileSpan, TargetFile } from './backup-target.ts';
+import type { BackupTarget, FileRetention, FileSpan, FileVersion, TargetFile } from './backup-target.ts';
 import { bucketUrl, isRegion, type S3Access, s3Access, type TargetVariables } from './s3-access.ts';
 import type { S3Place } from './s3-place.ts';
 
@@ -46,6 +46,12 @@ interface S3Reply {
   readonly body: Buffer;
 }
 
+export interface BucketVersion extends FileVersion {
+  readonly isCurrent: boolean;
+  /** It stands for a deletion, and has no content. */
+  readonly isMarker: boolean;
+}
+
 export class S3Target implements BackupTarget {
   readonly address: string;
   private readonly place: S3Place;
@@ -56,6 +62,9 @@ export class S3Target implements BackupTarget {
   private clockOffsetMs = 0;
   /** Until the store has answered once, a wrong address is more likely than an outage. */
   private hasAnswered = false;
+  private isVersioned = false;
+  private listsVersions = true;
+  private readsVersions: boolean | undefined;
 
   constructor(place: S3Place, variables: TargetVariables) {
     this.variables = variables;
@@ -70,12 +79,7 @@ export class S3Target implements BackupTarget {
     do {
       const query = { 'list-type': '2', prefix, ...(token && { 'continuation-token': token }) };
       const page = elementsOf(this.succeeded(await this.ask({ method: 'GET', query })));
-      for (const { Key = '', Size, LastModified = '' } of page.contents)
-        files.push({
-          name: Key.slice(prefix.length),
-          bytes: Number(Size),
-          modifiedMs: Date.parse(LastModified),
-        });
+      files.push(...page.contents.map((entry) => fileOf(entry, prefix)));
       token = page.top['NextContinuationToken'];
       // After an incomplete listing, pruning would remove packs that are in use.
       if (page.top['IsTruncated'] !== 'false' && !token)
@@ -86,12 +90,84 @@ export class S3Target implements BackupTarget {
     return files;
   }
 
-  async read(path: string, span?: FileSpan): Promise<Buffer | undefined> {
+  hasVersions(): boolean {
+    return this.isVersioned;
+  }
+
+  async keptVersions(folder: string): Promise<FileVersion[] | undefined> {
+    const kept = (await this.listVersions(`${folder}/`))?.filter((one) => !one.isCurrent && !one.isMarker);
+    const [one] = kept ?? [];
+    if (one === undefined) return kept;
+    // Reading needs a permission of its own.
+    const [path, query] = [`${folder}/${one.name}`, { versionId: one.version }];
+    this.readsVersions ??= await this.ask({
+      method: 'GET',
+      path,
+      query,
+      headers: { range: 'bytes=0-0' },
+    }).then(({ status, body }) => status !== 403 || elementsOf(body).top['Code'] !== 'AccessDenied');
+    return this.readsVersions ? kept : undefined;
+  }
+
+  /** Of the paths that begin so, newest first. Undefined: the store lacks the call, or the credentials lack the permission. */
+  async listVersions(start: string): Promise<BucketVersion[] | undefined> {
+    const prefix = this.place.prefix + start;
+    const versions: BucketVersion[] = [];
+    for (let after = {}; this.listsVersions; ) {
+      const reply = await this.ask({ method: 'GET', query: { versions: '', prefix, ...after } });
+      // An outage must not pass for a bucket without kept versions.
+      if (versions.length > 0 || (this.isVersioned && mayPass(reply))) this.succeeded(reply);
+      const { top, contents } = elementsOf(reply.body);
+      this.listsVersions = 'ListVersionsResult' in top;
+      for (const entry of contents) {
+        const { VersionId: version = 'null', IsLatest, element } = entry;
+        const [isCurrent, isMarker] = [IsLatest === 'true', element === 'DeleteMarker'];
+        versions.push({ ...fileOf(entry, prefix), version, isCurrent, isMarker });
+      }
+      const { NextKeyMarker: key, NextVersionIdMarker: version } = top;
+      // Some stores list the markers apart from the versions.
+      if (this.listsVersions && (top['IsTruncated'] !== 'true' || !key))
+        return versions.sort((one, other) => other.modifiedMs - one.modifiedMs);
+      after = { 'key-marker': key, ...(version && { 'version-id-marker': version }) };
+    }
+    return undefined;
+  }
+
+  async retentionOf(path: string): Promise<FileRetention | undefined> {
+    // Object Lock needs versions.
+    if (!this.isVersioned) return undefined;
+    const reply = await this.ask({ method: 'GET', path, query: { retention: '' } });
+    // The other errors say that the file, the bucket or the store has no Object Lock.
+    if (isRefusal(reply.status) || mayPass(reply)) this.succeeded(reply, '');
+    const { Mode: mode, RetainUntilDate = '' } = elementsOf(reply.body).top;
+    const untilMs = Date.parse(RetainUntilDate);
+    return mode && untilMs ? { mode, untilMs } : undefined;
+  }
+
+  async retain(path: string, { mode, untilMs }: FileRetention): Promise<void> {
+    const body = Buffer.from(
+      `<Retention xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Mode>${mode}</Mode><RetainUntilDate>${new Date(untilMs).toISOString()}</RetainUntilDate></Retention>`,
+    );
+    const headers = { 'content-md5': hash('md5', body, 'base64') };
+    const reply = await this.ask({ method: 'PUT', path, query: { retention: '' }, headers, body });
+    if (reply.status < 300) return;
+    // A store refuses to shorten a lock, or to change its mode.
+    const present = await this.retentionOf(path);
+    if (present !== undefined && present.untilMs >= untilMs) return;
+    if (present !== undefined && present.mode !== mode) await this.retain(path, { ...present, untilMs });
+    else this.succeeded(reply, '');
+  }
+
+  async read(path: string, span?: FileSpan, version?: string): Promise<Buffer | undefined> {
     const headers = span === undefined ? {} : { range: `bytes=${span.start}-${span.end - 1}` };
-    const reply = await this.ask({ method: 'GET', path, headers });
+    const query = version === undefined ? {} : { versionId: version };
+    const reply = await this.ask({ method: 'GET', path, query, headers });
     if (isMissing(reply)) return undefined;
     if (reply.status === 416) return Buffer.alloc(0);
-    const body = this.succeeded(reply);
+    const body = this.succeeded(
+      reply,
+      version && 'To read a kept version, the credentials need s3:GetObjectVersion',
+    );
     return reply.status === 206 ? body : body.subarray(span?.start, span?.end);
   }
 
@@ -109,14 +185,17 @@ export class S3Target implements BackupTarget {
     if (!isMissing(reply)) this.succeeded(reply);
   }
 
-  private succeeded({ status, body }: S3Reply): Buffer {
+  /** `ownRemedy` replaces the usual one. Empty: the caller adds its own. */
+  private succeeded({ status, body }: S3Reply, ownRemedy?: string): Buffer {
     if (status < 300) return body;
     const { Code = `status ${status}`, Message = '' } = elementsOf(body).top;
     const cause = `${this.address} answers ${Code} (${Message})`;
     if (status >= 500) throw new BackupProblem(cause);
     const remedy =
-      REMEDIES[Code] ?? 'Check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL';
-    throw new (isRefusal(status) ? TargetRefusal : BackupProblem)(`${cause}. ${remedy}`);
+      ownRemedy ??
+      REMEDIES[Code] ??
+      'Check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and AWS_ENDPOINT_URL';
+    throw new (isRefusal(status) ? TargetRefusal : BackupProblem)(remedy ? `${cause}. ${remedy}` : cause);
   }
 
   private async ask(question: S3Question): Promise<S3Reply> {
@@ -124,6 +203,8 @@ export class S3Target implements BackupTarget {
       this.access ??= s3Access(this.variables);
       const access = await this.access;
       const reply = await this.askPatiently(question, access);
+      const { 'x-amz-version-id': version = 'null', 'x-amz-delete-marker': isMarker } = reply.headers;
+      this.isVersioned ||= version !== 'null' || isMarker === 'true';
       if (reply.status < 300 || corrections === CORRECTIONS_MAX) return reply;
       const { Code, Region } = elementsOf(reply.body).top;
       const region = reply.headers['x-amz-bucket-region'] ?? Region;
@@ -219,6 +300,12 @@ function mayPass({ status, body }: S3Reply): boolean {
 
 type Texts = Record<string, string | undefined>;
 
+function fileOf({ Key = '', Size = '0', LastModified = '' }: Texts, prefix: string): TargetFile {
+  return { name: Key.slice(prefix.length), bytes: Number(Size), modifiedMs: Date.parse(LastModified) };
+}
+
+const ENTRIES = new Set(['Contents', 'Version', 'DeleteMarker']);
+
 /** The texts of the elements of a listing or an error, by their names. */
 function elementsOf(xml: Buffer): { top: Texts; contents: Texts[] } {
   const top: Texts = {};
@@ -232,12 +319,12 @@ function elementsOf(xml: Buffer): { top: Texts; contents: Texts[] } {
   };
   parser.onopentag = ({ name }) => {
     text = '';
-    if (name !== 'Contents') return;
-    current = {};
+    if (!ENTRIES.has(name)) return;
+    current = { element: name };
     contents.push(current);
   };
   parser.onclosetag = (name) => {
-    if (name === 'Contents') current = top;
+    if (ENTRIES.has(name)) current = top;
     else current[name] = text;
   };
   parser.write(xml.toString());

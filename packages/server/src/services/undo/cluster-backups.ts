@@ -1,0 +1,108 @@
+/** Finds the backups of a running cluster for an undo: in the schedule's target, and in the one from which it was restored. */
+import { existsSync, readFileSync } from 'node:fs';
+import { parseEnv } from 'node:util';
+import { CallFailure } from '@synod/client/call-failure.ts';
+import { passphrasesIn } from '../../base/flags/passphrase-file.ts';
+import type { CommandContext } from '../../terminal/commands/client-command.ts';
+import { textFlag } from '../../terminal/commands/flags.ts';
+import { callService } from '../../terminal/commands/own-commands.ts';
+import { BackupProblem } from '../backup/backup-problem.ts';
+import { givenPassphrases, leadsToOwnStore, openRepository } from '../backup/repository/open-repository.ts';
+import type { BackupRepository } from '../backup/repository/repository.ts';
+import { BACKUP_CALLS } from '../backup/taking/declared-calls.ts';
+import { openTarget } from '../backup/targets/open-target.ts';
+import type { TargetVariables } from '../backup/targets/s3-access.ts';
+import { s3Place } from '../backup/targets/s3-place.ts';
+import type { BackupPlaces, ClusterOrigin } from './backup-places.ts';
+import { UNDO_CALLS } from './serve-undo.ts';
+
+export const SOURCE_FLAGS = {
+  from: textFlag('a target with backups; empty: that of the schedule, or of the restore'),
+  'backup-key-file': textFlag('file with the key of an encrypted target; empty: that of the cluster'),
+};
+
+type Context = CommandContext<typeof SOURCE_FLAGS>;
+
+/** Where a member under systemd has its credentials for a bucket. */
+const UNIT_VARIABLES = '/etc/synod/environment';
+
+export class ClusterBackups {
+  readonly origin: ClusterOrigin | undefined;
+  private readonly context: Context;
+  private readonly places: readonly BackupPlaces[];
+
+  /** Without places, only the flags count. */
+  constructor(context: Context, places: readonly BackupPlaces[] = []) {
+    this.context = context;
+    this.places = places;
+    this.origin = places.find(({ origin }) => origin)?.origin;
+  }
+
+  /** A user without the root role learns of no place. @param offered what a member of an earlier release has told already */
+  static async ask(context: Context, offered?: { target: string; keyFile: string }): Promise<ClusterBackups> {
+    const refused = (error: unknown): undefined => {
+      if (!(error instanceof CallFailure)) throw error;
+    };
+    const answer = await callService(context, UNDO_CALLS, 'places', {}).catch(refused);
+    if (answer !== undefined) return new ClusterBackups(context, answer.places);
+    const history = await callService(context, BACKUP_CALLS, 'history', {}).catch(refused);
+    const { target } = { ...history } as { target?: string };
+    return new ClusterBackups(context, [
+      { target, keyFiles: offered?.keyFile ? [offered.keyFile] : [], origin: undefined },
+    ]);
+  }
+
+  /** The targets to read, in order. Only the earlier cluster has the times before the restore. */
+  addresses(timeMs = Infinity): string[] {
+    const { context, origin, places } = this;
+    if (context.flags.from !== '') return [context.flags.from];
+    const known = [places.find(({ target }) => target)?.target, origin?.target];
+    if (origin !== undefined && timeMs < origin.restoredAtMs) known.reverse();
+    return [...new Set(known.filter((address) => address !== undefined))];
+  }
+
+  /** Rejects with BackupProblem or ConfigFailure. */
+  async open(address: string): Promise<BackupRepository> {
+    const { context, places } = this;
+    const isBucket = s3Place(address) !== undefined;
+    if (!isBucket && context.flags.from === '' && !existsSync(address))
+      throw new BackupProblem(
+        `the cluster's backups are in ${address}, which this machine lacks. Run the command on a member's machine, or give a copy with --from`,
+      );
+    const given = givenPassphrases(context);
+    const keyFiles = [...new Set(places.flatMap((place) => place.keyFiles))];
+    const sources = { readFile: readFileSync, workingDirectory: '/' };
+    const found = keyFiles.flatMap(
+      (text) => orNone(() => passphrasesIn({ text, origin: '' }, sources)) ?? [],
+    );
+    return await openRepository(
+      openTarget(address, isBucket ? bucketVariables(context) : {}),
+      given.length > 0 ? given : found,
+      { mayBePlain: given.length === 0 },
+      context.terminal,
+    );
+  }
+}
+
+/** The shell's, unless it has none for S3, or those of `admin.env`. */
+function bucketVariables(context: Context): TargetVariables {
+  const { environment } = context;
+  const names = Object.keys(environment).filter((name) => name.startsWith('AWS_'));
+  if (names.length > 0 && !leadsToOwnStore(context)) return environment;
+  const ofUnit = orNone(() => parseEnv(readFileSync(UNIT_VARIABLES, 'utf8')));
+  if (names.length === 0) return { ...environment, ...ofUnit };
+  if (!ofUnit?.['AWS_SECRET_ACCESS_KEY'])
+    throw new BackupProblem(
+      'the backups are in a bucket, but the AWS_ variables lead to this cluster’s own file store. Unset them, also AWS_ENDPOINT_URL_S3 and AWS_CA_BUNDLE, and set those that the bucket needs',
+    );
+  return { ...environment, ...Object.fromEntries(names.map((name) => [name, ''])), ...ofUnit };
+}
+
+function orNone<Content>(read: () => Content): Content | undefined {
+  try {
+    return read();
+  } catch {
+    // The file is on another machine, or not for this user. Opening the target then says what is lacking.
+    return undefined;
+  }
+}
