@@ -81,7 +81,7 @@ export const GROUPS_A_MEMBER_MAX = 100;
 /** Frames between members reserve 0xfffe and 0xffff. */
 export const GROUP_NUMBER_MAX = 0xfffd;
 
-const NAMESPACES_TABLE = 44;
+export const NAMESPACES_TABLE = 44;
 const ROOT_TABLE = 45;
 const ROOT_ROW = Uint8Array.of(0);
 const STAGES = ['filling', 'spreading', 'serving'] as const;
@@ -102,7 +102,7 @@ const NAMESPACE_FIELDS = fieldsOf<Namespace>({
   root: optional(ROOT_FIELDS),
   stage: STAGE,
 });
-const NAMESPACE = rowOf(1, NAMESPACE_FIELDS);
+export const NAMESPACE_ROW = rowOf(1, NAMESPACE_FIELDS);
 const EDITION = rowOf(1, COUNT);
 
 interface NamespacesParts {
@@ -130,7 +130,7 @@ export class NamespaceRecords implements ModuleState<NamespaceCommand, Namespace
     const { backend } = this.parts;
     this.byGroup.clear();
     for (const { value } of backend.scan(NAMESPACES_TABLE, {})) {
-      const namespace = NAMESPACE.decode(value);
+      const namespace = NAMESPACE_ROW.decode(value);
       this.byGroup.set(namespace.group, namespace);
     }
     const edition = backend.get(ROOT_TABLE, ROOT_ROW);
@@ -221,7 +221,7 @@ export class NamespaceRecords implements ModuleState<NamespaceCommand, Namespace
     const { backend, placements } = this.parts;
     const { group } = namespace;
     this.byGroup.set(group, namespace);
-    backend.put(NAMESPACES_TABLE, latin1Encode(group), NAMESPACE.encode(namespace));
+    backend.put(NAMESPACES_TABLE, latin1Encode(group), NAMESPACE_ROW.encode(namespace));
     if (copies !== undefined)
       placements.change({ module: 'placements', kind: 'setCopies', name: group, copies });
     return 'done';

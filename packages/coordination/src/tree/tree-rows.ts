@@ -94,12 +94,7 @@ export class TreeRows {
   }
 
   saveSession(session: ZkSessionFacts): void {
-    const writer = new ByteWriter(48);
-    writer.u8(ROW_VERSION);
-    writer.latin1(session.password);
-    writer.varint(session.timeoutMs);
-    writer.varint(session.attachment);
-    this.backend.put(TREE_TABLE, sessionKey(session), writer.finish());
+    this.backend.put(TREE_TABLE, sessionKey(session), encodeSession(session));
   }
 
   removeSession(session: Pick<ZkSessionFacts, 'id'>): void {
@@ -175,6 +170,21 @@ function sessionKey({ id }: Pick<ZkSessionFacts, 'id'>): Uint8Array {
   writer.u8(KIND.session);
   writeHexId(writer, id);
   return writer.finish();
+}
+
+function encodeSession({ password, timeoutMs, attachment }: ZkSessionFacts): Uint8Array {
+  const writer = new ByteWriter(48);
+  writer.u8(ROW_VERSION);
+  writer.latin1(password);
+  writer.varint(timeoutMs);
+  writer.varint(attachment);
+  return writer.finish();
+}
+
+/** Leaves the rows of other kinds as they are. */
+export function withSessionPassword(key: Uint8Array, value: Uint8Array, password: () => string): Uint8Array {
+  if (key[0] !== KIND.session) return value;
+  return encodeSession({ ...readSession(key, new ByteReader(value.subarray(1))), password: password() });
 }
 
 export function readSession(key: Uint8Array, reader: ByteReader): ZkSessionFacts {

@@ -55,6 +55,8 @@ export interface MemberConfig {
   readonly workers?: number;
   /** Its cluster was made by `synod init`. */
   readonly isManaged?: true;
+  /** It starts nothing that acts on other machines, because it may be a copy of a cluster that does. */
+  readonly isIsolated?: true;
   /** It can go back to former settings. So the start should fail for settings that would only fail later. */
   readonly isTryingSettings?: boolean;
   /** Its data directory had no member before this start. */

@@ -26,6 +26,7 @@ import type { BackupRepository } from '../services/backup/repository/repository.
 import { NAMESPACES, restoreNamespaces } from '../services/namespaces/namespace-backup.ts';
 import { createDataDirectory, fillStore, type RestoredMember } from './restore-backup.ts';
 import { type ChoiceFlags, RestoreChoice } from './restore-choice.ts';
+import { type CopyOrder, withoutSecrets } from './restore-copy.ts';
 import { beginGroupJournal, fillGroupStore } from './restore-group.ts';
 
 export interface ClusterRestoration extends RestoredMember {
@@ -33,12 +34,16 @@ export interface ClusterRestoration extends RestoredMember {
   readonly repository: BackupRepository;
   readonly manifest: BackupManifest;
   readonly choice?: ChoiceFlags;
+  /** Only for a cluster of one member, because the state gets random bytes. */
+  readonly copy?: CopyOrder | undefined;
 }
 
 export interface RestoredCluster extends BackupFacts {
   readonly parts: readonly StoredPart[];
   /** Capabilities and namespaces. */
   readonly leftOut: readonly string[];
+  /** What the operator must know, in sentences. */
+  readonly notes: readonly string[];
 }
 
 /** Leaves nothing behind if it fails. @throws BackupProblem, StartFailure */
@@ -74,12 +79,14 @@ export async function restoreCluster(given: ClusterRestoration): Promise<Restore
   const unknown = others.find((part) => !owners.some(({ name }) => name === part.capability));
   if (unknown !== undefined)
     throw new BackupProblem(`the backup has ${unknown.name}, which needs a newer Synod`);
+  const notes: string[] = [];
+  const ofCopy = given.copy === undefined ? [] : [withoutSecrets(given.capabilities, given.copy)];
   const facts = await createDataDirectory(
     member,
     `the backup ${manifest.id}`,
     async (directory, { backend }) => {
-      const changes: MainChanges = { groups: [], rewrites: [], dropped: [] };
-      const site = siteIn(directory, member, changes);
+      const changes: MainChanges = { groups: [], rewrites: [...ofCopy], dropped: [] };
+      const site = siteIn(directory, member, changes, { notes, ofCopy });
       for (const { name, restore, leaveOut } of owners)
         if (choice.leftOut.includes(name)) await leaveOut?.(site);
         else await restore?.(others.filter(({ capability }) => capability === name).map(restored), site);
@@ -95,7 +102,7 @@ export async function restoreCluster(given: ClusterRestoration): Promise<Restore
       });
     },
   );
-  return { ...facts, parts, leftOut: choice.leftOut };
+  return { ...facts, parts, leftOut: choice.leftOut, notes };
 }
 
 /** What the capabilities have asked of group 0, which is restored last. */
@@ -127,12 +134,15 @@ function siteIn(
   dataDirectory: string,
   member: RestoredMember,
   { groups, rewrites, dropped }: MainChanges,
+  { notes, ofCopy }: { readonly notes: string[]; readonly ofCopy: readonly RowRewrite[] },
 ): RestoreSite {
   const { clusterId, founders, self } = member.cluster;
   const site: RestoreSite = {
     clusterId,
     members: founders.map(({ id }) => id).sort(),
     self: self.id,
+    isCopy: ofCopy.length > 0,
+    tell: (note) => void notes.push(note),
     idOf: (name) => founders.find((founder) => founder.name === name)?.id,
     rewriteMain: (rewrite) => void rewrites.push(rewrite),
     dropFromMain(modules, matches = () => true) {
@@ -160,7 +170,7 @@ function siteIn(
       // Clients see the revision of a namespace, as they see that of group 0.
       const change = namespaceOfGroup(part.name) === undefined ? UNCHANGED_REVISION : member.change;
       const { appliedIndex } = await fillGroupStore(site.directoryOf(part.name), part.read(), (store) =>
-        imageInto(store, rewrite ? [rewrite] : [], modules, change),
+        imageInto(store, [...ofCopy, ...(rewrite ? [rewrite] : [])], modules, change),
       );
       await site.foundGroup(part.name, appliedIndex);
     },

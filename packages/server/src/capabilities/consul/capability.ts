@@ -1,5 +1,6 @@
 /** KV, sessions, services, health checks and DNS for clients of Consul. */
 import type { Capability } from '../../host/contract/capability.ts';
+import { ANONYMOUS, tokenOfUser } from './acl/token-users.ts';
 import type { ConsulSettings } from './consul.ts';
 import { CONSUL_FLAGS, configureConsul } from './flags.ts';
 
@@ -42,6 +43,7 @@ export const consul: Capability<ConsulSettings> = {
     isOnByDefault: true,
     objectToGrace: ({ http }) =>
       http?.allowsScriptChecks ? 'consul-script-checks lets applications run programs on it' : undefined,
+    isToken: (user) => (tokenOfUser(user) ?? ANONYMOUS) !== ANONYMOUS,
     variables: ({ addresses, authorityFile, user, secret, isViaAgent }) => ({
       CONSUL_HTTP_ADDR: isViaAgent ? 'http://127.0.0.1:8500' : `https://${addresses('consul')[0]}`,
       CONSUL_HTTP_TOKEN: `${user}:${secret}`,

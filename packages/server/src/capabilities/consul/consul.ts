@@ -100,6 +100,7 @@ export class Consul implements RunningCapability {
         address: nodeAddress([...config.advertisePeerUrls, ...config.advertiseClientUrls]),
         nodeMeta: settings.nodeMeta,
         allowsScripts: settings.allowsScriptChecks,
+        runsChecks: config.isIsolated !== true,
         hasNodesForClients: settings.hasNodesForClients,
         outputs: new OutputPace(() => performance.now()),
       },

@@ -31,6 +31,7 @@ import { OPERATOR_PARAMETER, type PostgresStatus } from './proxy/operator-reques
 import { PasswordRotation } from './proxy/password-rotation.ts';
 import { hangUp, PrimaryRouter } from './proxy/router.ts';
 import { VacuumHolds } from './replication/vacuum-holds.ts';
+import { haltFindings } from './roles/after-restore.ts';
 import { snapshotReceivers } from './roles/archive-source.ts';
 import { equip } from './roles/equipment.ts';
 import { PostgresPeers } from './roles/peers.ts';
@@ -39,7 +40,7 @@ import { Supervisor } from './roles/supervisor.ts';
 import { buildFindings } from './server/builds.ts';
 import { ServerDirectory } from './server/server-directory.ts';
 import { DRAIN_MS, PRIMARY_WAIT_MS, RETRY_LAST_MS, USERS_LOOK_MS, WATCH_MS } from './settings/limits.ts';
-import { GROUP_NAME, type PostgresSettings, walSizesFor } from './settings/settings.ts';
+import { GROUP_NAME, type PostgresSettings, WITHOUT_JOBS, walSizesFor } from './settings/settings.ts';
 import { Changes } from './waiting/changes.ts';
 import type { MessageStream } from './wire/message-stream.ts';
 import { OPENING, readStartup, type StartupRequest } from './wire/messages.ts';
@@ -259,6 +260,7 @@ export class Postgres implements RunningCapability {
     if (group === undefined || group.closing.aborted || this.stopping.signal.aborted)
       return archive.abandon();
     const { floorBytes } = host.disk.figures(groupName);
+    const held = host.config.isIsolated && WITHOUT_JOBS;
     const supervisor = new Supervisor({
       ...files,
       self: memberId(host.service.memberId),
@@ -276,7 +278,8 @@ export class Postgres implements RunningCapability {
       tasks: host.tasks,
       disk: diskOfGroup(host.disk, groupName),
       stopped: AbortSignal.any([this.stopping.signal, group.closing]),
-      settings: { ...settings, parameters: { ...walSizesFor(floorBytes), ...settings.parameters } },
+      settings: { ...settings, parameters: { ...walSizesFor(floorBytes), ...settings.parameters, ...held } },
+      passwordOf: (role) => this.passwords.passwordsOf(role).current,
       changes,
     });
     const router = new PrimaryRouter(supervisor);
@@ -371,7 +374,10 @@ function databaseFindings({ primary, members }: PostgresStatus, without: readonl
       ? []
       : degraded(`PostgreSQL at ${name} is ${role}.`, remedy);
   });
-  findings.push(...buildFindings(left, primary));
+  findings.push(
+    ...buildFindings(left, primary),
+    ...members.flatMap(({ haltedSubscriptions }) => haltFindings(haltedSubscriptions)),
+  );
   if (members.some(({ role }) => role === 'upgrading'))
     return [
       failure(

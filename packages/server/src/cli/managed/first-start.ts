@@ -29,6 +29,7 @@ import { newPassphrase } from '../../services/access-keys/secret-seal.ts';
 import { newTokenAdvice, parseJoinToken } from '../../services/joining/join-token.ts';
 import { callWithToken } from '../../services/joining/token-call.ts';
 import { sayOnStderr } from '../../terminal/process/say-on-stderr.ts';
+import { AS_COPY } from './managed-help.ts';
 import type { ManagedLine } from './managed-line.ts';
 import { placeOf } from './member-place.ts';
 
@@ -39,14 +40,12 @@ export async function foundCluster(line: ManagedLine, key?: readonly string[]): 
   const isRestored = options['restore'] !== undefined;
   const given =
     key ?? passphrasesIn({ text: options['cluster-key'] ?? '', origin: '--cluster-key' }, line.sources);
-  const home = foundersHome(line, given.length > 0 ? given : [newPassphrase()]);
+  const keepsGiven = key !== undefined || (given.length > 0 && !(AS_COPY in options));
+  const home = foundersHome(line, keepsGiven ? given : [newPassphrase()]);
   const config = await checkMachine(home, line);
   if (isRestored) {
     const { restoreSetup } = await import('./restore-setup.ts');
-    const { setup, consensus } = await restoreSetup(line, config, {
-      fresh: home.record.setup,
-      passphrases: given,
-    });
+    const { setup, consensus } = await restoreSetup(line, config, home, given);
     home.record = {
       ...home.record,
       consensus,

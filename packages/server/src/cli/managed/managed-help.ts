@@ -13,6 +13,9 @@ const PLACE_OPTIONS = {
   name: ['name', 'of this member (default: from its address)'],
 };
 
+/** The only option without a value. */
+export const AS_COPY = 'as-copy';
+
 const FOUNDING_OPTIONS = {
   with: [
     'capabilities',
@@ -24,13 +27,14 @@ const FOUNDING_OPTIONS = {
   backup: ['id', 'the backup to restore (default: the newest)'],
   only: ['list', 'restore only these capabilities; also namespaces, or namespace:NAME'],
   without: ['list', 'restore everything but these'],
+  [AS_COPY]: ['', 'restore a copy that may run beside its original: with secrets of its own, and --isolated'],
 };
 
 export const MANAGED_OPTIONS = {
   init: {
     ...PLACE_OPTIONS,
     ...FOUNDING_OPTIONS,
-    'cluster-key': ['file', 'for --restore: the cluster.key of the lost cluster'],
+    'cluster-key': ['file', 'for --restore: the cluster.key of the original'],
   },
   join: PLACE_OPTIONS,
   assemble: {
@@ -42,6 +46,7 @@ export const MANAGED_OPTIONS = {
       'in a pod: read the size from this StatefulSet, and fill the Secrets NAME-admin and NAME-key',
     ],
     'cluster-key': ['file', 'the same secret for all members (default: the Secret NAME-key)'],
+    'restore-key': ['file', 'for --restore: a further key to open the backups with, which is not kept'],
     'root-password-file': ['file', 'keep root’s password as in this file, if it exists'],
     'zone-of-node': ['node', 'in a pod: take the zone from this node’s label'],
     'base-port': ['port', 'the first of its eleven ports (default: 2379)'],
@@ -71,6 +76,7 @@ const EXAMPLES = {
     'synod init',
     'synod init --name m1 --address 10.0.0.1 --with NAME,NAME',
     'synod init --restore /mnt/backups --cluster-key /mnt/safe/cluster.key',
+    'synod init --restore /mnt/backups --as-copy',
   ),
   join: examplesText(
     'synod join TOKEN',
@@ -95,7 +101,7 @@ export function addManagedCommands(program: Command): void {
   };
   for (const name of ['init', 'join', 'assemble'] as const) {
     for (const [option, [value, help]] of Object.entries(MANAGED_OPTIONS[name]))
-      commands[name].option(`--${option} <${value}>`, help);
+      commands[name].option(value ? `--${option} <${value}>` : `--${option}`, help);
     commands[name]
       .addHelpText('after', name === 'assemble' ? ASSEMBLE_HELP_END : HELP_END)
       .addHelpText('after', EXAMPLES[name])

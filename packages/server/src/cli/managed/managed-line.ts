@@ -2,13 +2,14 @@
 
 import { resolve } from 'node:path';
 import { refuse } from '../../base/flags/config-problem.ts';
+import { booleanOf } from '../../base/flags/flag-values.ts';
 import { pathWithHome, usualDirectory } from '../../base/flags/home-path.ts';
 import { closestWord } from '../../member/config/closest-word.ts';
 import { type ConfigSources, givenConfig } from '../../member/config/config-sources.ts';
 import { flagNamed, flagsWith, isBoolean, type KnownFlags } from '../../member/config/flags.ts';
 import { closestFlag } from '../../member/config/given-flags.ts';
 import type { ManagedStart } from '../../member/managed/managed-config.ts';
-import { MANAGED_OPTIONS, type ManagedCommand } from './managed-help.ts';
+import { AS_COPY, MANAGED_OPTIONS, type ManagedCommand } from './managed-help.ts';
 
 export interface ManagedLine extends ManagedStart {
   readonly options: Readonly<Record<string, string>>;
@@ -38,7 +39,7 @@ export function readManagedLine(
     if (flag === undefined) refuseUnlessOption(command, known, name);
     const value =
       inline ??
-      (flag !== undefined && isBoolean(known[flag]) ? 'true' : rest.shift()) ??
+      ((flag === undefined ? name === AS_COPY : isBoolean(known[flag])) ? 'true' : rest.shift()) ??
       refuse(`flag needs an argument: --${name}`);
     if (flag !== undefined) startFlags.push(`--${name}=${value}`);
     else
@@ -49,7 +50,14 @@ export function readManagedLine(
     refuse(
       `synod ${command} takes only flags. Separate capabilities by commas without spaces, and give a token to \`synod join\`.`,
     );
-  for (const name of ['backup', 'only', 'without', ...(command === 'init' ? ['cluster-key'] : [])])
+  if (!booleanOf({ text: options[AS_COPY] ?? 'false', origin: `--${AS_COPY}` })) delete options[AS_COPY];
+  for (const name of [
+    'backup',
+    'only',
+    'without',
+    AS_COPY,
+    command === 'init' ? 'cluster-key' : 'restore-key',
+  ])
     if (name in options && !('restore' in options)) refuse(`--${name} needs --restore`);
   const { flags } = givenConfig({ ...sources, arguments: startFlags }, warn);
   const directory = resolve(pathWithHome(flags.get('data-dir')?.text || usualDirectory('data')));

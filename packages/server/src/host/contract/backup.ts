@@ -67,6 +67,10 @@ export interface RestoreSite {
   /** The ids of all members, in ascending order. */
   readonly members: readonly string[];
   readonly self: string;
+  /** The new cluster may run beside the original, and must have none of its secrets. */
+  readonly isCopy: boolean;
+  /** For the operator, when the restore has succeeded. */
+  tell(note: string): void;
   /** The id of the member with this name, if there is one. */
   idOf(name: string): string | undefined;
   /** The rows of group 0 will pass through this. */

@@ -20,6 +20,8 @@ export interface ManagedSupport<Settings> {
   };
   /** Why an application's old credentials could reveal the new secrets of a member with these settings, if they could. */
   objectToGrace?(settings: Settings): string | undefined;
+  /** Whether this user is one of its tokens, which need no password. A copy of the cluster does not get them. */
+  isToken?(user: string): boolean;
   /** What its clients read from their environment. */
   variables(credentials: ClientCredentials): Record<string, string>;
   /** Lines at the end of a credentials file, which only a shell runs. The variables then have the CA file's real path. */

@@ -14,6 +14,8 @@ import type { Values } from './values.ts';
 const INTERVAL_MS_MIN = 1_000;
 const UNSCHEDULED_AGE_MS_MAX = 7 * 24 * 3_600_000;
 
+export const NO_BACKUPS: BackupSettings = { schedule: undefined, ageMsMax: undefined };
+
 /** `complain` gets what is wrong with the key file. Backups then fail, but a member that has data must still start. */
 export function backupSettings(
   values: Values,

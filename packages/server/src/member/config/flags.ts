@@ -74,6 +74,12 @@ export const FLAGS = {
     mustMatch: 'unless-witness',
     help: 'declare that the volumes are encrypted, so that clients may ask for server-side encryption',
   }),
+  isolated: flag({
+    kind: 'boolean',
+    default: 'false',
+    scope: 'cluster',
+    help: 'take no scheduled backups, and run no health checks and no jobs of pg_cron, as suits a copy of a cluster',
+  }),
   'access-key-file': flag({
     kind: 'string',
     scope: 'reserved',

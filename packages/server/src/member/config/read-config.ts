@@ -17,7 +17,7 @@ import { parseDuration } from '../../base/values/durations.ts';
 import type { Capability, ConfigureContext } from '../../host/contract/capability.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
 import { authConfig } from './auth-flags.ts';
-import { backupSettings, backupVariables } from './backup-flags.ts';
+import { backupSettings, backupVariables, NO_BACKUPS } from './backup-flags.ts';
 import { clientLimits, gatewayAccess, webAccess } from './client-access-flags.ts';
 import { type ConfigSources, type GivenConfig, givenConfig } from './config-sources.ts';
 import { discoveryService } from './discovery-service.ts';
@@ -152,6 +152,7 @@ function memberConfig(
     hasData,
     warn,
   });
+  const isIsolated = booleanOf(values.of('isolated'));
   const protocol = values.choice('consensus', ['raft', 'paxos']);
   const tls = tlsConfigs({ ...sources, flagValue, dataDirectory, warn, ...urls });
   if (!hasData) refuseUnequalPeers(tls, founding, site.observe?.urls);
@@ -190,7 +191,8 @@ function memberConfig(
     watchProgressIntervalMs: watchProgressIntervalMs(values),
     auth: authConfig(values, warn),
     accessKeyPassphrases: passphrasesIn(values.of('access-key-file'), sources),
-    backups: backupSettings(values, sources, hasData ? warn : refuse),
+    ...(isIsolated && { isIsolated }),
+    backups: isIsolated ? NO_BACKUPS : backupSettings(values, sources, hasData ? warn : refuse),
     jsonGateway: booleanOf(values.of('enable-grpc-gateway')),
     webAccess: webAccess(flagValue),
     gatewayAccess: gatewayAccess(values, capabilityUrls.length > 0),

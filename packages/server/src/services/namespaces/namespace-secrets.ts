@@ -10,7 +10,7 @@ import { submit } from '../../host/service-calls.ts';
 import { oldAccounts, revokeKeys, signOutAll } from '../access-keys/old-accounts.ts';
 
 /** A valid bcrypt hash that no password has. */
-const LOCKED = `$2b$04$${'.'.repeat(53)}`;
+export const LOCKED = `$2b$04$${'.'.repeat(53)}`;
 
 /** `host` is the cluster's, and `service` the namespace's. Undefined: ask again when the namespace has its new root. */
 export async function namespaceSecrets(

@@ -32,6 +32,7 @@ export interface AgentSettings {
   readonly nodeMeta: readonly { readonly name: string; readonly value: string }[];
   /** Whether clients may register checks that run programs on this machine. */
   readonly allowsScripts: boolean;
+  readonly runsChecks: boolean;
   /** Whether clients on other machines get nodes of their own. */
   readonly hasNodesForClients: boolean;
   readonly outputs: OutputPace;

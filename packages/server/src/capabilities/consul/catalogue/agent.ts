@@ -7,10 +7,12 @@ import { OwnNode } from './own-node.ts';
 
 export class Agent {
   private readonly node: OwnNode;
+  private readonly runsChecks: boolean;
   readonly checks: CheckRunner;
 
   constructor(member: ConsulMember, rules: TargetRules) {
     this.node = new OwnNode(member);
+    this.runsChecks = member.agent.runsChecks;
     this.checks = new CheckRunner({
       service: member.service,
       follow: member.follow,
@@ -22,7 +24,7 @@ export class Agent {
 
   start(): void {
     this.node.start();
-    this.checks.start();
+    if (this.runsChecks) this.checks.start();
   }
 
   stop(): void {

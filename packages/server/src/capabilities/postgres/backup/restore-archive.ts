@@ -10,8 +10,12 @@ import { ArchiveImageReader } from '../log/archive-image.ts';
 import { databaseOf, EMPTY_STATE } from '../log/log-state.ts';
 import { segmentStart } from '../log/positions.ts';
 import { baseCompressor } from '../server/base-copy.ts';
+import { HALTED_NOTE } from '../server/restore-backup.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import type { ArchiveFacts } from './archive-backup.ts';
+
+const DETACHED_NOTE =
+  'PostgreSQL’s subscriptions, if it has any, are off and no longer know their publishers.';
 
 export async function restoreArchive([copy, wal]: readonly RestoredPart[], site: RestoreSite): Promise<void> {
   if (copy === undefined) return;
@@ -37,8 +41,15 @@ export async function restoreArchive([copy, wal]: readonly RestoredPart[], site:
   await pipeline(copy.read(), baseCompressor(), file);
   // No member of the new cluster is the primary yet.
   const { reign, endLsn } = state;
+  const { clusterId, isCopy } = site;
+  const database = {
+    ...databaseOf(state),
+    lineage: clusterId,
+    restoration: { id: clusterId, isCopy },
+    ...(isCopy && { initialPassword: undefined }),
+  };
   archive.content = {
-    state: { ...EMPTY_STATE, reign, endLsn, database: { ...databaseOf(state), lineage: site.clusterId } },
+    state: { ...EMPTY_STATE, reign, endLsn, database },
     baseName,
     base: { ...base, bytes: file.bytesWritten },
     firstLsn: segmentStart(base.startLsn),
@@ -46,4 +57,5 @@ export async function restoreArchive([copy, wal]: readonly RestoredPart[], site:
   archive.appliedIndex = logIndex(appliedIndex);
   await promisify(archive.persist).call(archive);
   await site.foundGroup(GROUP_NAME, appliedIndex);
+  site.tell(isCopy ? DETACHED_NOTE : HALTED_NOTE);
 }

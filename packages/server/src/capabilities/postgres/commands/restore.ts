@@ -5,7 +5,12 @@ import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import { lsnText, parseLsn } from '../log/positions.ts';
-import { RESTORED_DIRECTORY, type RecoveryTarget, restoreDatabase } from '../server/restore-backup.ts';
+import {
+  HALTED_NOTE,
+  RESTORED_DIRECTORY,
+  type RecoveryTarget,
+  restoreDatabase,
+} from '../server/restore-backup.ts';
 import { binDirectoryOf, GROUP_NAME } from '../settings/settings.ts';
 import { microsecondsOf } from './target-time.ts';
 
@@ -33,7 +38,7 @@ export async function restore(file: string, options: Options): Promise<void> {
   makeDirectory(home);
   const lsn = await restoreDatabase({ file, home, choice, target, warn: sayOnStderr });
   process.stdout.write(
-    `Restored up to ${lsnText(lsn)}. Do the same for the other members, and then start all of them.\n`,
+    `Restored up to ${lsnText(lsn)}. Do the same for the other members, and then start all of them.\n${HALTED_NOTE}\n`,
   );
 }
 

@@ -50,11 +50,19 @@ export interface DatabaseFacts {
   readonly isRestored: boolean;
   /** Set by `synod backup restore`. From there on the WAL differs from that of the old cluster. */
   readonly lineage?: string | undefined;
+  /** The last restore, by any command. Undefined also if an earlier release has made it. */
+  readonly restoration?: DatabaseRestoration | undefined;
   /** The password that the founder made up, if it was given none. */
   readonly initialPassword?: string | undefined;
   /** The highest values that a primary has had. */
   readonly capacities: Readonly<Record<string, number>>;
   readonly timelines: readonly WalTimeline[];
+}
+
+export interface DatabaseRestoration {
+  /** In hex. */
+  readonly id: string;
+  readonly isCopy: boolean;
 }
 
 /** A copy of PostgreSQL's files. It is consistent after the WAL from `startLsn` to `endLsn` is replayed. */

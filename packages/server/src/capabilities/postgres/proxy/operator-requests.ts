@@ -45,7 +45,12 @@ export interface PostgresStatus {
 }
 
 export interface PostgresMemberStatus
-  extends Partial<Pick<PostgresReport, 'version' | 'build' | 'freeBytes' | 'problem' | 'failsLogins'>> {
+  extends Partial<
+    Pick<
+      PostgresReport,
+      'version' | 'build' | 'freeBytes' | 'problem' | 'failsLogins' | 'haltedSubscriptions'
+    >
+  > {
   readonly name: string;
   readonly role: PostgresReport['role'] | 'unreachable';
   /** WAL that a standby has not replayed. */

@@ -110,7 +110,7 @@ export class OperatorService {
     const describe = async ([id, name]: [MemberId, string]): Promise<PostgresMemberStatus> => {
       const report = id === self ? supervisor.report() : await peers.report(id, QUESTION_MS);
       if (report === undefined) return { name, role: 'unreachable' };
-      const { role, version, build, freeBytes, problem, failsLogins, lsn } = report;
+      const { role, version, build, freeBytes, problem, failsLogins, haltedSubscriptions, lsn } = report;
       return {
         name,
         role,
@@ -119,6 +119,7 @@ export class OperatorService {
         freeBytes,
         problem,
         ...(failsLogins && { failsLogins }),
+        ...(haltedSubscriptions && { haltedSubscriptions }),
         lagBytes: role === 'standby' ? Math.max(0, endLsn - lsn) : undefined,
       };
     };

@@ -183,7 +183,7 @@ export class PasswordRotation {
     return isSameSecret(clientFinal, transcript[2]) ? { ...finalsWith(current), serverFinal } : undefined;
   }
 
-  private passwordsOf(role: string): { current: string; former: string[] } {
+  passwordsOf(role: string): { current: string; former: string[] } {
     const state = present(this.state, 'a rotation is known from the state');
     const user = role === 'postgres' ? ROOT : role;
     const account = { capability: 'postgres', user, generation: state.passwordGeneration(user) };

@@ -16,10 +16,12 @@ import { RESTORED_DIRECTORY } from '../server/restore-backup.ts';
 import { quoted, ServerDirectory } from '../server/server-directory.ts';
 import { ServerProcess } from '../server/server-process.ts';
 import { PIECE_BYTES, POLL_MS } from '../settings/limits.ts';
-import { INITIAL_PASSWORD_FILE, MEMBER_NAME } from '../settings/settings.ts';
+import { INITIAL_PASSWORD_FILE, MEMBER_NAME, WITHOUT_WORKERS } from '../settings/settings.ts';
 import { printTo, type RoleParts } from './role-parts.ts';
 
 const FOUNDING_DIRECTORY = 'founding';
+
+type DatabaseOrigin = Pick<DatabaseFacts, 'isRestored' | 'initialPassword' | 'restoration'>;
 
 export function hasRestored({ home }: RoleParts): boolean {
   return existsSync(join(home, RESTORED_DIRECTORY));
@@ -43,12 +45,16 @@ export async function found(parts: RoleParts, reign: Reign): Promise<void> {
   try {
     await directory.endOrphans();
     if (!isRestored) await initialize(directory);
-    server = new ServerProcess(directory, { parameters: settings.parameters, printed: printTo(log) });
+    server = new ServerProcess(directory, {
+      parameters: { ...settings.parameters, ...WITHOUT_WORKERS },
+      printed: printTo(log),
+    });
     await server.untilStarted(() => reign.check());
     const password = settings.password ?? randomBytes(16).toString('hex');
     const initialPassword = isRestored || settings.password !== undefined ? undefined : password;
     if (!isRestored) await createRoleAndDatabase(server, password);
-    await copyIntoLog(parts, server, reign, { isRestored, initialPassword });
+    const restoration = isRestored ? { id: randomBytes(8).toString('hex'), isCopy: false } : undefined;
+    await copyIntoLog(parts, server, reign, { isRestored, initialPassword, restoration });
   } finally {
     stopped.removeEventListener('abort', abandon);
     await server?.kill();
@@ -142,7 +148,7 @@ function createRoleAndDatabase(server: ServerProcess, password: string): Promise
 export async function seedLog(
   server: ServerProcess,
   reign: Reign,
-  origin: Pick<DatabaseFacts, 'isRestored' | 'initialPassword'>,
+  origin: DatabaseOrigin,
 ): Promise<{ base: BaseCopy; database: DatabaseFacts }> {
   await server.withConnection((connection) => connection.query(`${DROP_SLOTS}; ${CREATE_SLOT}`));
   const path = join(server.directory.path, 'first.base');
@@ -171,7 +177,7 @@ async function copyIntoLog(
   parts: RoleParts,
   server: ServerProcess,
   reign: Reign,
-  origin: Pick<DatabaseFacts, 'isRestored' | 'initialPassword'>,
+  origin: DatabaseOrigin,
 ): Promise<void> {
   const { base, database } = await seedLog(server, reign, origin);
   const fromLsn = segmentStart(base.startLsn);

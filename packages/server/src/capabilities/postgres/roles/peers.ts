@@ -85,6 +85,8 @@ export interface PostgresReport {
   readonly problem: string | undefined;
   /** It is the primary, and takes no new sessions. */
   readonly failsLogins?: boolean;
+  /** The primary names those that are off since a restore. */
+  readonly haltedSubscriptions?: readonly string[] | undefined;
 }
 
 export class PostgresPeers {

@@ -28,6 +28,7 @@ import { applySlotLimit } from '../slots/slot-limit.ts';
 import { SqlFailure, type StartupRequest, startupMessage } from '../wire/messages.ts';
 import { provenSecret } from '../wire/scram.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
+import { HALTED_SUBSCRIPTIONS } from './after-restore.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
 import { LoginWatch } from './login-watch.ts';
 import type { SqlSessionRequest } from './peers.ts';
@@ -41,6 +42,8 @@ export class Primary {
   readonly reign: Reign;
   readonly quorum: QuorumWatch;
   readonly pacer: WalPacer;
+  /** Undefined: there are none, or the server was not asked yet. */
+  haltedSubscriptions: readonly string[] | undefined;
   private readonly logins = new LoginWatch();
   private readonly parts: RoleParts;
   private readonly server: ServerProcess;
@@ -55,7 +58,7 @@ export class Primary {
   /** When the tap last had nothing to read, or a reason not to read. */
   private tapSeen = { lsn: 0, atMs: performance.now() };
   /** When the member last tried a new connection, and when the server last answered one. */
-  private readonly admission = { triedAtMs: performance.now(), answeredAtMs: performance.now() };
+  private readonly admission = { triedAtMs: Number.NEGATIVE_INFINITY, answeredAtMs: performance.now() };
   /** When the server's files are next synced. */
   private syncAtMs = performance.now() + PRIMARY_SYNC_MS;
   private syncFailure: Error | undefined;
@@ -144,8 +147,10 @@ export class Primary {
       logins.saw(refusal, admission.answeredAtMs);
     };
     this.server
-      .withConnection((connection) => {
+      .withConnection(async (connection) => {
         answered();
+        const halted = (await connection.query(HALTED_SUBSCRIPTIONS)).flat();
+        this.haltedSubscriptions = halted.length > 0 ? halted : undefined;
         return connection.query(HASTY_SUBSCRIPTIONS);
       })
       .then((rows) => makeSubscriptionsWait(this.server, rows, this.parts.log))

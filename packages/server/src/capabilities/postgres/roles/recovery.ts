@@ -11,12 +11,9 @@ import { catchUp, type Reign, stretched } from '../replication/reign.ts';
 import { identify } from '../server/base-copy.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { QUESTION_MS, STALL_MS, UNLOGGED_IDS_MAX, WATCH_MS } from '../settings/limits.ts';
-import type { ServerParameters } from '../settings/settings.ts';
+import { type ServerParameters, WITHOUT_WORKERS } from '../settings/settings.ts';
 import type { RoleParts } from './role-parts.ts';
 import type { Standby } from './standby.ts';
-
-/** Subscriptions and jobs act on the world outside, where no gate holds them. */
-export const WITHOUT_WORKERS = { max_logical_replication_workers: '0', 'cron.launch_active_jobs': 'off' };
 
 export interface Recovery {
   readonly standby: Standby;

@@ -16,13 +16,13 @@ import { runTap } from '../replication/tap.ts';
 import { type PrimaryMark, quoted } from '../server/server-directory.ts';
 import { ServerProcess } from '../server/server-process.ts';
 import { PRIMARY_WAIT_MS, QUESTION_MS, STALL_MS, WATCH_MS } from '../settings/limits.ts';
-import { MEMBER_NAME } from '../settings/settings.ts';
+import { MEMBER_NAME, WITHOUT_WORKERS } from '../settings/settings.ts';
 import { restoreSegments } from '../slots/slot-files.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import { ANSWER, message } from '../wire/messages.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
 import type { PostgresReport } from './peers.ts';
-import { checkRecovered, untilRecovered, WITHOUT_WORKERS } from './recovery.ts';
+import { checkRecovered, untilRecovered } from './recovery.ts';
 import { otherVoters, printTo, type RoleParts } from './role-parts.ts';
 
 /** The server only replays its WAL, and keeps all of it. */

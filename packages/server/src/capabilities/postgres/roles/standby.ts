@@ -120,14 +120,18 @@ export class Standby {
     return socket.once('close', () => this.readers.delete(socket));
   }
 
-  /** Makes the server a primary that has all of the log. The reign's takeover has fixed the log's end. */
-  async promote(reign: Reign): Promise<WalTimeline> {
+  /**
+   * Makes the server a primary that has all of the log. The reign's takeover has fixed the log's end.
+   * @param held parameters that the server needs a restart for
+   */
+  async promote(reign: Reign, held?: ServerParameters): Promise<WalTimeline> {
     const { archive, directory } = this.parts;
     const { endLsn } = archive.state;
     const database = databaseOf(archive.state);
     this.isPromoted = true;
     for (const reader of this.readers) reader.destroy();
     await this.takeSlots();
+    if (held !== undefined) await this.restart(held);
     await this.server.withConnection(async (connection) => {
       const ask = (sql: string): Promise<string> =>
         withTimeout(connection.value(sql), STALL_MS, 'the promotion');
@@ -171,11 +175,16 @@ export class Standby {
       return log.error(
         `drops ${count} logical slots, because this member's wal_level or max_replication_slots is too low. Give all members the same --postgres-settings`,
       );
-    await directory.distrust();
+    await this.restart({}, () => installSlots(directory, archive).finally(archive.pin()));
+  }
+
+  /** On the way to a promotion, so the files need no sync. */
+  private async restart(more: ServerParameters, meanwhile?: () => Promise<void>): Promise<void> {
+    await this.parts.directory.distrust();
     this.server.reload({ fsync: 'off' });
     await this.server.vacate();
-    await installSlots(directory, archive).finally(archive.pin());
-    this.server = this.start({ fsync: 'off' });
+    await meanwhile?.();
+    this.server = this.start({ ...more, fsync: 'off' });
     await this.server.untilStarted(this.check);
   }
 

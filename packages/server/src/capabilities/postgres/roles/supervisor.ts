@@ -33,6 +33,7 @@ import {
   WATCH_MS,
 } from '../settings/limits.ts';
 import { UPGRADE_DIRECTORY } from '../settings/settings.ts';
+import { promoteAndSettle } from './after-restore.ts';
 import { ArchiveFetcher } from './archive-fetcher.ts';
 import { DiskKeeper } from './disk-keeper.ts';
 import { waitForPrograms } from './equipment.ts';
@@ -137,6 +138,7 @@ export class Supervisor {
       freeBytes: disk.freeBytes,
       problem,
       failsLogins: loginProblem !== undefined,
+      haltedSubscriptions: this.primary?.haltedSubscriptions,
     };
   }
 
@@ -387,12 +389,12 @@ export class Supervisor {
   private async lead(standby: Standby, reign: Reign): Promise<boolean> {
     const { parts } = this;
     standby.check();
-    const timeline = await standby.promote(reign);
     const check = (): void => {
       parts.stopped.throwIfAborted();
       reign.check();
       if (this.isStopping) throw new Error('the member stops');
     };
+    const timeline = await promoteAndSettle(parts, { standby, reign, check });
     this.successor = undefined;
     for (;;) {
       await skipTransactionIds(standby.server);

@@ -22,6 +22,9 @@ import { ServerProcess } from './server-process.ts';
 /** In the group's directory. It appears only when it is complete. */
 export const RESTORED_DIRECTORY = 'restored';
 
+export const HALTED_NOTE =
+  'PostgreSQL’s subscriptions, if it has any, are off. They lack what the original received after the backup. `synod health` will name them, and say how to resume them.';
+
 /** At most one is given. None: the end of the backup. */
 export interface RecoveryTarget {
   /** Since 1970. A commit at this very time is restored. */

@@ -63,6 +63,11 @@ export const DEFAULT_PARAMETERS: ServerParameters = {
   max_standby_streaming_delay: '1s',
 };
 
+/** pg_cron knows the first from version 1.6 on. */
+export const WITHOUT_JOBS = { 'cron.launch_active_jobs': 'off', 'cron.max_running_jobs': '0' };
+/** Subscriptions and jobs act on the world outside, where no gate holds them. */
+export const WITHOUT_WORKERS = { ...WITHOUT_JOBS, max_logical_replication_workers: '0' };
+
 /** PostgreSQL keeps up to `max_wal_size` of WAL for reuse. Its default of 1 GB suits only a floor of that size. */
 export function walSizesFor(floorBytes: number): ServerParameters {
   const floorMebibytes = floorBytes / 2 ** 20;

@@ -12,6 +12,9 @@ import { backupToRestore, KEY_FLAG, warnOfGaps, withRepository } from '../backup
 import { RESTORE_FLAGS, restoredMemberOf } from '../backup/restore-flags.ts';
 import { BACKUP_FLAG } from './backup.ts';
 
+const SHARED_SECRETS =
+  'The new cluster shares the original’s passwords, tokens and access keys. For practice, use `synod backup rehearse` or `synod init --restore TARGET --as-copy`.';
+
 export const backupRestore = clientCommand({
   isOffline: true,
   usage: '<target> [options]',
@@ -40,7 +43,7 @@ start the members with the same flags, and with those of the capabilities that t
       const member = restoredMemberOf(flags);
       const manifest = await backupToRestore(repository, flags.backup, terminal);
       const { interrupted } = terminal;
-      const { revision, parts, leftOut } = await restoreCluster({
+      const { revision, parts, leftOut, notes } = await restoreCluster({
         ...member,
         capabilities: CAPABILITIES,
         repository,
@@ -50,6 +53,7 @@ start the members with the same flags, and with those of the capabilities that t
         interrupted,
       });
       warnOfGaps(terminal, manifest);
+      for (const note of [...notes, SHARED_SECRETS]) terminal.error(`${note}\n`);
       const { dataDirectory } = member;
       noteOrigin(dataDirectory, repository, manifest, flags['backup-key-file']);
       const keptFiles = repository.keptFilesOf(manifest);
