@@ -36,6 +36,8 @@ export interface HealthVerdict {
   /** Since the newest whole backup was begun. Undefined: there is none. */
   readonly backupAgeSeconds?: number | undefined;
   readonly verifiedBackupAgeSeconds?: number | undefined;
+  /** The last `synod backup rehearse`, unless it failed. */
+  readonly rehearsal?: { readonly ageSeconds: number; readonly tookSeconds: number } | undefined;
   /** Group 0 comes first. */
   readonly groups: readonly GroupVerdict[];
   /** Undefined: a member of an earlier release has judged. */

@@ -111,6 +111,9 @@ const CLIENT_COMMANDS = {
   ...commandsOf(() => import('./client/commands/backup-restore.ts'), {
     'backup restore': ['backupRestore', 'create a data directory for a new cluster from a backup'],
   }),
+  ...commandsOf(() => import('./client/commands/backup-rehearse.ts'), {
+    'backup rehearse': ['backupRehearse', 'restore a backup as a copy, read from it, and remove it'],
+  }),
   ...commandsOf(() => import('./client/commands/snapshot-save.ts'), {
     'snapshot save': ['snapshotSave', 'save the keys and the rest of the main log to a file'],
   }),

@@ -1,4 +1,5 @@
 /** KV, sessions, services, health checks and DNS for clients of Consul. */
+import { counted } from '@synod/dashboard/text/quantities.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { ANONYMOUS, tokenOfUser } from './acl/token-users.ts';
 import type { ConsulSettings } from './consul.ts';
@@ -44,6 +45,8 @@ export const consul: Capability<ConsulSettings> = {
     objectToGrace: ({ http }) =>
       http?.allowsScriptChecks ? 'consul-script-checks lets applications run programs on it' : undefined,
     isToken: (user) => (tokenOfUser(user) ?? ANONYMOUS) !== ANONYMOUS,
+    survey: async ({ synod }) =>
+      counted((await synod('services')).match(/ healthy$/gm)?.length ?? 0, 'service'),
     variables: ({ addresses, authorityFile, user, secret, isViaAgent }) => ({
       CONSUL_HTTP_ADDR: isViaAgent ? 'http://127.0.0.1:8500' : `https://${addresses('consul')[0]}`,
       CONSUL_HTTP_TOKEN: `${user}:${secret}`,

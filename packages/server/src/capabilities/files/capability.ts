@@ -1,5 +1,6 @@
 /** Files with three copies, for clients of Amazon S3 and WebDAV. */
 
+import { counted } from '@synod/dashboard/text/quantities.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { signingVariables } from '../../host/contract/managed.ts';
 import { commandsOf } from '../../terminal/commands/client-command.ts';
@@ -55,6 +56,11 @@ export const files: Capability<FileSettings> = {
   },
   managed: {
     isPermanent: true,
+    async survey({ synod }) {
+      const list: { files: number }[] = JSON.parse(await synod('files', 'ls', '-w', 'json')).buckets;
+      const count = list.reduce((sum, { files }) => sum + files, 0);
+      return `${counted(count, 'file')} in ${counted(list.length, 'bucket')}`;
+    },
     variables: (given) => ({
       ...signingVariables(given, given.settings['s3-region'] || FILE_FLAGS['s3-region'].default),
       AWS_ENDPOINT_URL_S3: `https://${given.addresses('s3', 8587)[0]}`,

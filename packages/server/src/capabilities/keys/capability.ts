@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { counted } from '@synod/dashboard/text/quantities.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 
 export const keys: Capability<object> = {
@@ -20,6 +21,8 @@ export const keys: Capability<object> = {
   managed: {
     isOnByDefault: true,
     isPermanent: true,
+    survey: async ({ synod }) =>
+      counted(JSON.parse(await synod('get', '', '--prefix', '--count-only', '-w', 'json')).count ?? 0, 'key'),
     variables: ({ addresses, authorityFile, user, secret }) => ({
       ETCDCTL_ENDPOINTS: addresses()
         .map((address) => `https://${address}`)

@@ -47,6 +47,7 @@ export const postgres: Capability<PostgresSettings> = {
     },
     flags: (secretFile) => ({ 'postgres-password-file': secretFile }),
     equip: async (settings) => (await import('./commands/install.ts')).equip(settings),
+    survey: async (copy) => (await import('./commands/survey.ts')).survey(copy),
     variables: driverVariables,
     shellLines: `# A shell sets NODE_EXTRA_CA_CERTS before Node starts, so only JDBC needs the CA file in its URL.
 export "DATABASE_URL=\${DATABASE_URL%&sslrootcert=*}"

@@ -1,5 +1,6 @@
 /** Durable queues and topics, for clients of Amazon SQS and SNS and for Synod's own. */
 
+import { counted } from '@synod/dashboard/text/quantities.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { signingVariables } from '../../host/contract/managed.ts';
 import { commandsOf } from '../../terminal/commands/client-command.ts';
@@ -59,6 +60,11 @@ export const queues: Capability<SqsSettings> = {
     ],
   },
   managed: {
+    async survey({ synod }) {
+      const list: { Ready: number }[] = JSON.parse(await synod('queue', 'list', '-w', 'json')).Queues;
+      const ready = list.reduce((sum, { Ready }) => sum + Ready, 0);
+      return `${counted(ready, 'ready message')} in ${counted(list.length, 'queue')}`;
+    },
     variables: (given) => ({
       ...signingVariables(given, given.settings['sqs-region'] || QUEUE_FLAGS['sqs-region'].default),
       AWS_ENDPOINT_URL_SQS: `https://${given.addresses('queues', 8586)[0]}`,

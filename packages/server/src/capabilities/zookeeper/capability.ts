@@ -33,6 +33,7 @@ export const zookeeper: Capability<ZooKeeperSettings> = {
   managed: {
     hasOwnSecrets: true,
     flags: () => ({ 'zookeeper-require-auth': 'true' }),
+    survey: async (copy) => (await import('./commands/survey.ts')).survey(copy),
     variables: ({ addresses }) => ({ ZOOKEEPER_HOSTS: addresses('zookeeper').join() }),
   },
   namespace: {

@@ -24,8 +24,17 @@ export interface ManagedSupport<Settings> {
   isToken?(user: string): boolean;
   /** What its clients read from their environment. */
   variables(credentials: ClientCredentials): Record<string, string>;
+  /** For `synod backup rehearse`: reads from the copy as a client, and resolves to what it holds, such as `12 keys`. */
+  survey(copy: CopyReader): Promise<string>;
   /** Lines at the end of a credentials file, which only a shell runs. The variables then have the CA file's real path. */
   readonly shellLines?: string;
+}
+
+export interface CopyReader {
+  /** Those of the copy's `admin.env`. */
+  readonly variables: Readonly<Record<string, string>>;
+  /** Runs a command with them, and resolves to what it prints. */
+  synod(...args: string[]): Promise<string>;
 }
 
 /** `shell` is a script that contains the CA. `plain` has only lines of NAME=value, which Docker and systemd need. */

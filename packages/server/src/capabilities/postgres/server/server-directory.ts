@@ -26,13 +26,13 @@ import { join } from 'node:path';
 import { replaceFile, syncPath } from '@synod/network/files/durable-files.ts';
 import { SOCKET_PATH_BYTES_MAX } from '@synod/network/sockets/socket-address.ts';
 import { pollUntil, withTimeout } from '@synod/runtime/time/waiting.ts';
+import { spawnWatched } from '../../../host/watchdog.ts';
 import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { DEFAULT_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
 import { type DatabaseNeeds, misfitOf } from './builds.ts';
 import { pageCacheOf, serverProcessesIn } from './linux-facts.ts';
 import { findPrograms, type PostgresPrograms, type ProgramChoice } from './programs.ts';
-import { spawnWatched } from './watchdog.ts';
 
 export const SOCKET = '.s.PGSQL.5432';
 /** While this file exists, `data` holds nothing that the log lacks. It names the database. */

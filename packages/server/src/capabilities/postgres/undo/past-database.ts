@@ -1,16 +1,12 @@
 /** The database of an earlier moment, in a temporary directory of the command's machine (PG16). */
-import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { listeningPort } from '@synod/network/sockets/open-port.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
-import { floorOf, mebibytes, spaceNow } from '@synod/runtime/volume/volume-space.ts';
-import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
+import { ScratchDirectory } from '../../../host/scratch-directory.ts';
 import { ArchiveFiles } from '../log/archive-files.ts';
 import { databaseOf } from '../log/log-state.ts';
 import { negotiate } from '../proxy/client-ports.ts';
@@ -35,8 +31,6 @@ export interface PastOrder {
 }
 
 const PARAMETERS = { fsync: 'off', autovacuum: 'off' };
-/** The pipe closes however the command ends. The server is ending then too, and may still write. */
-const REMOVE_AT_END = 'read line; for attempt in 1 2 3 4 5 6 7 8 9; do rm -rf "$1" && break; sleep 1; done';
 const PREPARED = `select encode(convert_to(database, 'UTF8'), 'hex'), format('%L', gid) from pg_prepared_xacts`;
 
 export class PastDatabase {
@@ -44,12 +38,8 @@ export class PastDatabase {
   readonly user = `undo_${randomBytes(4).toString('hex')}`;
   readonly password = randomBytes(16).toString('hex');
   /** Only this user may enter it, because the members' role needs no password on the server's socket. */
-  private readonly home = mkdtempSync(resolve(tmpdir(), 'synod-undo-'));
-  private readonly remover = spawn('/bin/sh', ['-c', REMOVE_AT_END, 'synod-undo', this.home], {
-    stdio: ['pipe', 'ignore', 'ignore'],
-    detached: true,
-  }).on('error', () => {});
-  readonly directory = new ServerDirectory(join(this.home, 'server'));
+  private readonly home = new ScratchDirectory('synod-undo');
+  readonly directory = new ServerDirectory(join(this.home.path, 'server'));
   private readonly order: PastOrder;
   private readonly listener = createServer({ noDelay: true });
   private server: ServerProcess | undefined;
@@ -62,12 +52,7 @@ export class PastDatabase {
   readonly check = (): void => {
     if (this.order.interrupted.aborted) throw new Error('interrupted');
     this.server?.checkRunning();
-    const space = spaceNow(this.home);
-    const keptBytes = NEAR_FACTOR * Math.max(this.order.floorBytes, floorOf(space, undefined));
-    if (space.freeBytes < keptBytes)
-      throw new Error(
-        `the copy does not fit into ${tmpdir()}, where ${mebibytes(keptBytes)} must stay free. Set TMPDIR to a directory with more room, or use another machine`,
-      );
+    this.home.checkRoom(this.order.floorBytes);
   };
 
   /** Resolves to its port on 127.0.0.1, and the names of its databases. */
@@ -76,7 +61,7 @@ export class PastDatabase {
     const { way, timeMs, choice, progress } = this.order;
     await findPrograms(choice);
     progress('Fetching the base copy and the WAL');
-    const files = new ArchiveFiles(join(this.home, 'archive'));
+    const files = new ArchiveFiles(join(this.home.path, 'archive'));
     const content = await fetchWay(way, files, check);
     const database = databaseOf(content.state);
     directory.open(await findPrograms(choice, database));
@@ -116,9 +101,7 @@ export class PastDatabase {
     this.listener.close();
     await this.server?.kill();
     this.directory.close();
-    await rm(this.home, { recursive: true, force: true, maxRetries: 5 }).finally(() =>
-      this.remover.stdin.end(),
-    );
+    await this.home.remove();
   }
 
   private prepareForReaders(server: ServerProcess): Promise<string[]> {

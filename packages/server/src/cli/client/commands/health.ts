@@ -120,6 +120,11 @@ function linesOf(context: OwnContext, verdict: HealthVerdict): string[] {
     ...(verdict.verifiedBackupAgeSeconds === undefined
       ? []
       : [`The last verified backup is ${durationText(verdict.verifiedBackupAgeSeconds)} old.`]),
+    ...(verdict.rehearsal === undefined
+      ? []
+      : [
+          `The last rehearsal was ${durationText(verdict.rehearsal.ageSeconds)} ago. Its restore took ${durationText(verdict.rehearsal.tookSeconds)}.`,
+        ]),
     ...verdict.findings.flatMap(({ severity, problem, remedy }) => [
       '',
       `${severity}: ${problem}`,

@@ -2,9 +2,9 @@
 
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import { type HealthFinding, warning } from '../../../host/health.ts';
-import type { BackupSettings } from '../../../host/member-config.ts';
+import type { BackupSettings, MemberConfig } from '../../../host/member-config.ts';
 import { shellWord } from '../../../terminal/process/help-layout.ts';
-import { ageOfBackupMs, type BackupEvent, lastWhole } from './backup-history.ts';
+import { ageOfBackupMs, type BackupEvent, lastWhole, type Rehearsal } from './backup-history.ts';
 
 export function backupFindings(
   events: readonly BackupEvent[],
@@ -42,6 +42,23 @@ export function backupFindings(
       warning(`The last backup is overdue. It is of ${new Date(last.atMs).toISOString()}.`, remedy),
     );
   return findings;
+}
+
+/** About practice restores: at the original, and at a copy. */
+export function* practiceFindings(
+  rehearsal: Rehearsal | undefined,
+  { isIsolated, isManaged }: MemberConfig,
+): Generator<HealthFinding> {
+  if (rehearsal?.problem !== undefined)
+    yield warning(
+      `The last rehearsal, of backup ${rehearsal.backupId}, failed: ${rehearsal.problem}`,
+      'Remove the cause, and run `synod backup rehearse` again.',
+    );
+  if (isIsolated)
+    yield warning(
+      'The cluster is isolated: it takes no scheduled backups, and runs no health checks and no cron jobs.',
+      `That suits a copy. If it should act on the machines that its data names, ${isManaged ? 'run `synod config set isolated false`' : 'start the members without `--isolated`'}.`,
+    );
 }
 
 export function targetFindings({ target, member, report }: BackupEvent, keyFile = ''): HealthFinding[] {

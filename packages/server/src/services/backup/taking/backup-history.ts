@@ -43,7 +43,17 @@ export interface TargetReport {
   readonly spans?: readonly BackupSpan[] | undefined;
 }
 
+/** Of `synod backup rehearse`. It has either a duration or a problem. */
+export interface Rehearsal {
+  readonly atMs: number;
+  readonly backupId: string;
+  readonly tookMs?: number | undefined;
+  readonly problem?: string | undefined;
+}
+
 export interface KnownBackups {
+  /** The last one. */
+  readonly rehearsal?: Rehearsal | undefined;
   /** Newest first. */
   readonly events: readonly BackupEvent[];
   /** Of the scheduled backup that the member is taking. */
@@ -52,26 +62,31 @@ export interface KnownBackups {
 
 /** Each of the two members learns of the other's backups. */
 export const HISTORY = question<readonly BackupEvent[], KnownBackups>('backup-history', 3_000);
+/** So that all members know of it at once. One that is down learns of it from `HISTORY`. */
+const REHEARSED = question<Rehearsal, object>('backup-rehearsed', 3_000);
 /** The logs of which a backup would have a span now. A member asks itself, and gets an error if no capability has logs. */
 export const PRESENT_LOGS = question<null, string[]>('backup-logs', 1_000);
 const FILE = 'backups.json';
 const VERSION = 1;
 
-/** The ages of the cluster's newest whole backup and newest verified backup. Needs no leader. */
+/** The ages of the cluster's newest whole backup and newest verified backup, and its last rehearsal. Needs no leader. */
 export async function backupAges({ members, service, time }: Host) {
-  const { events } = await members.ask(service.memberId, HISTORY, []);
-  const secondsOf = (event: BackupEvent | undefined) => {
+  const { events, rehearsal } = await members.ask(service.memberId, HISTORY, []);
+  const secondsOf = (event: { atMs: number } | undefined) => {
     const ageMs = event && ageOfBackupMs(event, time.nowMs());
     return ageMs && Math.round(ageMs / 1000);
   };
   return {
     backupAgeSeconds: secondsOf(lastWhole(events)),
     verifiedBackupAgeSeconds: secondsOf(lastVerified(events)),
+    rehearsal: rehearsal?.tookMs
+      ? { ageSeconds: secondsOf(rehearsal) ?? 0, tookSeconds: rehearsal.tookMs / 1000 }
+      : undefined,
   };
 }
 
 /** Undefined: the event lies in the future, so a clock was or is wrong. */
-export function ageOfBackupMs({ atMs }: BackupEvent, nowMs: number): number | undefined {
+export function ageOfBackupMs({ atMs }: Pick<BackupEvent, 'atMs'>, nowMs: number): number | undefined {
   return atMs > nowMs + BACKUP_SKEW_MS_MAX ? undefined : Math.max(0, nowMs - atMs);
 }
 
@@ -101,6 +116,7 @@ export function lastWhole(events: readonly BackupEvent[]): BackupEvent | undefin
 export class BackupHistory implements KnownBackups {
   events: readonly BackupEvent[] = [];
   running: KnownBackups['running'];
+  rehearsal: Rehearsal | undefined;
   private readonly host: Host;
   private readonly path: string;
   /** Writes of the file run in turn. */
@@ -111,15 +127,25 @@ export class BackupHistory implements KnownBackups {
     this.host = host;
     this.path = join(host.config.dataDirectory, FILE);
     try {
-      const { version, clusterId, events } = JSON.parse(readFileSync(this.path, 'utf8'));
-      if (version === VERSION && clusterId === host.service.clusterId) this.events = merged(events);
+      const { version, clusterId, events, rehearsal } = JSON.parse(readFileSync(this.path, 'utf8'));
+      if (version === VERSION && clusterId === host.service.clusterId) {
+        this.events = merged(events);
+        this.rehearsal = rehearsal;
+      }
     } catch {
       // The other members have the list too.
     }
     host.members.serve(HISTORY, async (theirs) => {
       await this.merge(theirs);
-      return { events: this.events, running: this.running };
+      return { events: this.events, running: this.running, rehearsal: this.rehearsal };
     });
+    host.members.serve(REHEARSED, (rehearsal) => this.merge([], [rehearsal]).then(() => ({})));
+  }
+
+  async addRehearsal(outcome: Omit<Rehearsal, 'atMs'>): Promise<void> {
+    await this.exchange();
+    const rehearsal = { ...outcome, atMs: Math.max(this.host.time.nowMs(), (this.rehearsal?.atMs ?? 0) + 1) };
+    await askAll(this.host, await membersOf(this.host.service), REHEARSED, rehearsal);
   }
 
   async add(event: BackupEvent): Promise<void> {
@@ -142,8 +168,15 @@ export class BackupHistory implements KnownBackups {
     const { service } = this.host;
     const others = (await membersOf(service)).filter(({ id }) => id !== service.memberId);
     const answers = [...(await askAll(this.host, others, HISTORY, this.events)).values()];
-    await this.merge(answers.flatMap((known) => known?.events ?? []));
-    return { events: this.events, running: [this, ...answers].find((known) => known?.running)?.running };
+    await this.merge(
+      answers.flatMap((known) => known?.events ?? []),
+      answers.flatMap((known) => known?.rehearsal ?? []),
+    );
+    return {
+      events: this.events,
+      rehearsal: this.rehearsal,
+      running: [this, ...answers].find((known) => known?.running)?.running,
+    };
   }
 
   close(): Promise<void> {
@@ -151,11 +184,22 @@ export class BackupHistory implements KnownBackups {
     return this.saving;
   }
 
-  private merge(more: readonly BackupEvent[]): Promise<void> {
+  private merge(more: readonly BackupEvent[], rehearsals: readonly Rehearsal[] = []): Promise<void> {
     const events = merged([...this.events, ...more]);
-    if (this.isClosed || events.every(({ id }, at) => id === this.events[at]?.id)) return this.saving;
+    const rehearsal = rehearsals.reduce<Rehearsal | undefined>(
+      (last, one) => (one.atMs > (last?.atMs ?? 0) ? one : last),
+      this.rehearsal,
+    );
+    const isKnown = rehearsal === this.rehearsal && events.every(({ id }, at) => id === this.events[at]?.id);
+    if (this.isClosed || isKnown) return this.saving;
     this.events = events;
-    const text = JSON.stringify({ version: VERSION, clusterId: this.host.service.clusterId, events });
+    this.rehearsal = rehearsal;
+    const text = JSON.stringify({
+      version: VERSION,
+      clusterId: this.host.service.clusterId,
+      events,
+      rehearsal,
+    });
     this.saving = this.saving
       .then(() => replaceFile(this.path, text))
       .catch(({ message }: Error) => this.host.log.warn(`could not save the list of backups: ${message}`));

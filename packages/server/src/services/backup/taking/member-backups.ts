@@ -55,14 +55,13 @@ export class MemberBackups implements Protocol {
       (await this.load()).answer(call.action === 'next' ? { ...call, takesBinary: false } : call),
     );
     serveImages(host);
-    host.checks.ofCluster.push(async () =>
-      (await import('./backup-findings.ts')).backupFindings(
-        history.events,
-        backups,
-        host.time.nowMs(),
-        host.config.isManaged,
-      ),
-    );
+    host.checks.ofCluster.push(async () => {
+      const { backupFindings, practiceFindings } = await import('./backup-findings.ts');
+      return [
+        ...backupFindings(history.events, backups, host.time.nowMs(), host.config.isManaged),
+        ...practiceFindings(history.rehearsal, host.config),
+      ];
+    });
     host.metrics.gauge(
       'synod_backup_last_success_timestamp_seconds',
       'When the newest whole backup of the cluster was begun; 0: there was none.',
@@ -72,6 +71,11 @@ export class MemberBackups implements Protocol {
       'synod_backup_last_verified_timestamp_seconds',
       'When the newest verified backup of the cluster was begun; 0: there was none.',
       () => (lastVerified(history.events)?.atMs ?? 0) / 1000,
+    );
+    host.metrics.gauge(
+      'synod_backup_last_rehearsal_timestamp_seconds',
+      'When the last rehearsal of a restore ended; 0: there was none, or it failed.',
+      () => (history.rehearsal?.tookMs ? history.rehearsal.atMs / 1000 : 0),
     );
     host.metrics.counter(
       'synod_backup_failures_total',
@@ -116,6 +120,9 @@ export class MemberBackups implements Protocol {
       case 'record':
         await this.record(input as { summary: BackupSummary; target: string });
         return {};
+      case 'rehearsed':
+        await this.recordRehearsal(input as Record<string, unknown>);
+        return {};
       case 'history': {
         const { target, intervalMs } = this.host.config.backups.schedule ?? {};
         const known = await this.history.exchange();
@@ -149,6 +156,15 @@ export class MemberBackups implements Protocol {
     )
       throw new Error('this is no summary of a backup');
     await this.history.add({ ...eventOfBackup(summary, target), isScheduled: false });
+  }
+
+  private recordRehearsal({ clusterId, backupId, tookMs, problem }: Record<string, unknown>): Promise<void> {
+    if (clusterId !== this.host.service.clusterId) throw new Error('the backup is of another cluster');
+    const textOf = (text: unknown) => String(text).slice(0, HISTORY_TEXT_LENGTH_MAX);
+    const outcome = Number.isSafeInteger(tookMs)
+      ? { tookMs: tookMs as number }
+      : { problem: textOf(problem) };
+    return this.history.addRehearsal({ backupId: textOf(backupId), ...outcome });
   }
 
   private async load(): Promise<BackupSessions> {

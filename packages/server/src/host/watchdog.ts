@@ -1,6 +1,6 @@
-/** Starts PostgreSQL's programs so that they end with this process (PG7). */
+/** Starts programs so that they end with this process, as PostgreSQL's must (PG7). */
 import type { ChildProcess, IOType, SpawnOptions } from 'node:child_process';
-import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
+import { spawnWithoutFiles } from './child-stdio.ts';
 
 /** This process may be killed before it has started the watchdog. So the program waits for a line. */
 const HOLD = 'read line && exec "$@" </dev/null';

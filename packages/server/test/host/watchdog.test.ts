@@ -4,12 +4,12 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
-import { spawnWatched } from '../../../src/capabilities/postgres/server/watchdog.ts';
+import { spawnWatched } from '../../src/host/watchdog.ts';
 
 const MEMBER = `
   import childProcess from 'node:child_process';
   import { syncBuiltinESMExports } from 'node:module';
-  import { spawnWatched } from '${new URL('../../../src/capabilities/postgres/server/watchdog.ts', import.meta.url)}';
+  import { spawnWatched } from '${new URL('../../src/host/watchdog.ts', import.meta.url)}';
   const { spawn } = childProcess;
   let spawnsLeft = Number(process.argv[1]);
   childProcess.spawn = (...args) => {
