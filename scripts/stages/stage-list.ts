@@ -84,6 +84,7 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
           'npm run drill -- --short --consensus raft',
           'npm run drill -- way-back-short --consensus paxos',
           'npm run drill -- managed-lose-all --consensus paxos',
+          'npm run drill -- copy --consensus raft',
           'npm run drill -- fill-disk --consensus raft',
           `SYNOD_INTEROP_TARGET=${TARGETS.paxos} ${POSTGRES_UPGRADE}`,
         ),

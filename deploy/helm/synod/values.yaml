@@ -59,6 +59,10 @@ restore:
   target: ""
   # Default: the newest backup.
   backup: ""
+  # Makes a copy that may run beside its original. See docs/operate/practice-restore.md.
+  asCopy: false
+  # For a copy of encrypted backups: a Secret with the original's `cluster.key`.
+  keySecret: ""
 
 # podMonitor and rules need the Prometheus Operator.
 monitoring:

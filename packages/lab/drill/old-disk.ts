@@ -57,7 +57,7 @@ export class OldDisk {
     await attempt('member', 'the peer port', this.greetPeer(machine));
     for (const access of this.logins) {
       const { user = 'root', password } = access;
-      const certified = this.certified(user);
+      const certified = this.certified(user, access);
       for (const store of [KEYS, ZNODES, CONSUL_KEYS, MESSAGES, FILES, ROWS])
         await attempt(user, store.name, this.write(store, machine, access));
       for (const store of [KEYS, ZNODES, CONSUL_KEYS])
@@ -99,8 +99,8 @@ export class OldDisk {
     if (outcomes.every((outcome) => outcome.status === 'rejected')) throw outcomes[0]!.reason;
   }
 
-  private certified(user: string): Access {
-    const { directory, files, record, passphrases } = this.home;
+  private certified(user: string, { tls }: Access): Access {
+    const { directory, record, passphrases } = this.home;
     const cert = join(directory, `${user}.pem`);
     writeFileSync(
       cert,
@@ -111,7 +111,7 @@ export class OldDisk {
         use: 'client',
       }),
     );
-    return { directory, user, password: 'none', tls: { ca: files.clients.authority, cert, key: cert } };
+    return { directory, user, password: 'none', tls: { ca: tls!.ca, cert, key: cert } };
   }
 
   /** A member answers only after it has accepted the certificate. */

@@ -43,6 +43,20 @@ export const DRILL_BUGS = {
     find: 'const self =',
     replacement: 'return true; $&',
   },
+  // B10. A copy's store gets the original's rows as they are.
+  'copy-keeps-secrets': {
+    drill: 'copy',
+    file: 'member/restore-copy.ts',
+    find: 'if (DROPPED_TABLES.has(table))',
+    replacement: 'if (table !== 62) return store.put(table, key, value); $&',
+  },
+  // PG17. The first primary of a restored database starts its workers at once.
+  'restore-runs-subscriptions': {
+    drill: 'copy',
+    file: 'roles/after-restore.ts',
+    find: 'standby.promote(reign, WITHOUT_WORKERS);',
+    replacement: 'standby.promote(reign); await new Promise((resolve) => setTimeout(resolve, 1_000));',
+  },
   // This release writes the rows of keys in a new format before the cluster version has risen. It reads both formats.
   'format-before-rise': {
     drill: 'way-back-short',

@@ -78,4 +78,10 @@ restore: {{ quote . }}
 {{- with .Values.restore.backup }}
 backup: {{ quote . }}
 {{- end }}
+{{- if .Values.restore.asCopy }}
+as-copy: true
+{{- end }}
+{{- if .Values.restore.keySecret }}
+restore-key: /etc/synod/restore/cluster.key
+{{- end }}
 {{- end }}

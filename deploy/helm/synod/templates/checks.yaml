@@ -8,7 +8,7 @@
 {{- range $setting, $_ := .Values.settings }}
 {{- if not (regexMatch "^[a-z][a-z0-9-]*$" $setting) }}
 {{- fail (printf "settings.%s is not the name of a flag. Write it as in quota-backend-bytes, without leading hyphens." $setting) }}
-{{- else if or (hasKey $given $setting) (regexMatch "^(name|size|with|zone.*|base-port|wal-dir|restore|backup|backup-target|cluster-key|initial-.*)$" $setting) }}
+{{- else if or (hasKey $given $setting) (regexMatch "^(name|size|with|zone.*|base-port|wal-dir|restore.*|as-copy|backup|backup-target|cluster-key|initial-.*)$" $setting) }}
 {{- fail (printf "settings.%s cannot be set, because the chart sets that flag from its other values. See values.yaml." $setting) }}
 {{- end }}
 {{- end }}
@@ -23,8 +23,10 @@
 {{- fail (printf "%s.target is %s, where no volume is mounted. Set backups.existingClaim and name a directory in /mnt/backups, or use s3://BUCKET/PREFIX." $key $target) }}
 {{- end }}
 {{- end }}
-{{- if and .Values.restore.backup (not .Values.restore.target) }}
-{{- fail "restore.backup needs restore.target." }}
+{{- range $key := list "backup" "asCopy" "keySecret" }}
+{{- if and (get $.Values.restore $key) (not $.Values.restore.target) }}
+{{- fail (printf "restore.%s needs restore.target." $key) }}
+{{- end }}
 {{- end }}
 {{- if and .Values.monitoring.rules (not .Values.monitoring.podMonitor) }}
 {{- fail "monitoring.rules needs monitoring.podMonitor, because the rules read the metrics of its job." }}

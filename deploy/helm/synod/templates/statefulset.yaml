@@ -128,6 +128,9 @@ spec:
             {{- if .Values.existingSecret }}
             - { name: secret, mountPath: /etc/synod/secret, readOnly: true }
             {{- end }}
+            {{- if .Values.restore.keySecret }}
+            - { name: restore-key, mountPath: /etc/synod/restore, readOnly: true }
+            {{- end }}
             {{- if .Values.backups.existingClaim }}
             - { name: backups, mountPath: /mnt/backups }
             {{- end }}
@@ -140,6 +143,10 @@ spec:
           emptyDir: {}
         {{- with .Values.existingSecret }}
         - name: secret
+          secret: { secretName: {{ quote . }}, defaultMode: 0440 }
+        {{- end }}
+        {{- with .Values.restore.keySecret }}
+        - name: restore-key
           secret: { secretName: {{ quote . }}, defaultMode: 0440 }
         {{- end }}
         {{- with .Values.backups.existingClaim }}

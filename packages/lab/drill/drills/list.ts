@@ -1,6 +1,7 @@
 /** All drills by name. */
 
 import { CERTIFICATES } from './certificates.ts';
+import { COPY } from './copy.ts';
 import { LOSE_ALL, LOSE_TWO, LOSE_TWO_AHEAD, loseTwo } from './disasters.ts';
 import { FILL_DISK, FILL_SEPARATE_DISKS } from './disks.ts';
 import type { Drill } from './drill.ts';
@@ -50,6 +51,7 @@ export const DRILLS: Readonly<Record<string, Drill>> = {
   settings: SETTINGS,
   certificates: CERTIFICATES,
   'stolen-disk': STOLEN_DISK,
+  copy: COPY,
 };
 
 /** Three procedures on one cluster. */

@@ -95,13 +95,14 @@ export function backupWords({ plan }: Site, name: string): Record<string, string
 }
 
 /** Resolves to a moment that the first backup covers. */
-async function scheduleBackup(site: Site, operator: Operator): Promise<number> {
+export async function scheduleBackup(site: Site, operator: Operator): Promise<number> {
   const [on] = site.founders;
   const words = backupWords(site, 'backups');
   const sinceMs = performance.now();
   await operator.follow(new Section('cluster', 'Back up').block('backup-target'), { on, words });
+  const key = 'backup-key-file' in on.settings ? ' --backup-key-file /mnt/safe/cluster.key' : '';
   const isBackedUp = async () =>
-    (await operator.attempt('synod backup verify /mnt/backups', { on, words })).code === 0;
+    (await operator.attempt(`synod backup verify /mnt/backups${key}`, { on, words })).code === 0;
   await until('the schedule has made a backup', isBackedUp, { withinMs: 120_000, everyMs: 3_000 });
   return sinceMs;
 }
@@ -167,11 +168,12 @@ async function joinFounder({ founders: [first, ...others] }: Site, operator: Ope
   await operator.follow(founding().block('admin.env'), { on: first });
 }
 
-export async function joinEmpty(on: Machine, operator: Operator): Promise<void> {
+/** @param issuer the member that makes the token. Default: any. */
+export async function joinEmpty(on: Machine, operator: Operator, issuer = on): Promise<void> {
   // The cluster tells it the protocol.
   delete on.settings['consensus'];
   const [forVoter, forObserver] = new Section('cluster', 'Tokens').block('token create');
-  const said = await operator.follow([on.isObserver ? forObserver! : forVoter!], { on });
+  const said = await operator.follow([on.isObserver ? forObserver! : forVoter!], { on: issuer });
   await operator.follow(replacing().block('synod join'), { on, as: 'm3', words: tokenIn(said) });
 }
 

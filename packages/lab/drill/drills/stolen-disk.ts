@@ -70,7 +70,7 @@ export const STOLEN_DISK: Drill = {
   },
 };
 
-async function initWithApplication(site: Site, operator: Operator): Promise<void> {
+export async function initWithApplication(site: Site, operator: Operator): Promise<void> {
   const [on] = site.founders;
   await init(site, operator, { stores: [] });
   await operator.follow(

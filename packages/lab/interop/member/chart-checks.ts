@@ -23,7 +23,7 @@ const EVERYTHING = {
     ...{ target: '/mnt/backups/new', interval: '1h30m', keep: 'last=4,daily=7', encrypt: true },
     ...{ existingClaim: 'backups', existingSecret: 's3' },
   },
-  restore: { target: 's3://backups/old', backup: 'yesterday' },
+  restore: { target: 's3://backups/old', backup: 'yesterday', asCopy: true, keySecret: 'old-key' },
   monitoring: { podMonitor: true, rules: true, dashboard: true, labels: { release: 'prometheus' } },
   service: {
     ...{ type: 'LoadBalancer', annotations: { team: 'data' }, hosts: ['synod.example.com', '192.0.2.1'] },
@@ -56,7 +56,7 @@ const WRONG_VALUES = [
   ...['settings.data-dir=/data', 'settings.--metrics=basic', 'settings.initial-cluster=a'],
   ...['storage.size=50GB', 'storage.class=fast', 'resources.limits.memory=2GB', 'zones.enabled=yes'],
   ...['backups.target=backups', 'backups.target=/mnt/backups', 'backups.interval=daily'],
-  ...['restore.target=/mnt/old', 'restore.backup=yesterday', 'monitoring.rules=true'],
+  ...['restore.target=/mnt/old', 'restore.backup=yesterday', 'restore.asCopy=true', 'monitoring.rules=true'],
   ...['existingSecret=My_Secret', 'podSecurityContext.runAsUser=0', 'service.type=Ingress'],
   'terminationGracePeriodSeconds=30',
 ];

@@ -1,4 +1,4 @@
-/** Takes the original's secrets out of the rows of a restore `--as-copy`, before they reach the disk (B15). */
+/** Takes the original's secrets out of the rows of a restore `--as-copy`, before they reach the disk (B10). */
 
 import { randomBytes } from 'node:crypto';
 import { latin1Decode } from '@synod/consensus';

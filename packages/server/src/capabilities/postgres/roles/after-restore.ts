@@ -1,5 +1,5 @@
 /**
- * What the first primary of a restored database does before it serves (PG18). A publisher sends each change once, so a subscription
+ * What the first primary of a restored database does before it serves (PG17). A publisher sends each change once, so a subscription
  * that ran here would take rows from an original that may still run.
  *
  * One transaction makes the changes and creates a mark in the members' database. The mark reaches the log with them or not at all.
