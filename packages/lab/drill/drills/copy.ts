@@ -96,9 +96,9 @@ export const COPY: Drill = {
         accessKey!.id,
       ]),
     );
-    for (const machine of copies) await machine.kill();
+    await Promise.all(copies.map((machine) => machine.stop()));
     for (const { dataDir } of copies) assert.deepEqual(filesWith(dataDir, secrets), []);
-    assert.notDeepEqual(filesWith(on.dataDir, [root.accessKey!.id], /admin\.env/), []);
+    assert.match(filesWith(join(plan.directory, `disk-of-${on.name}`), secrets).join(), /state\.lmdb/);
     assert.equal(sourceCalls, 0);
     const own = copies.flatMap(({ host, peerUrl }) => [`${host}:`, new URL(peerUrl).host]);
     const addresses = new Set(readFileSync(dialled, 'utf8').trim().split('\n'));
@@ -132,7 +132,8 @@ async function addOutwardData(on: Machine, root: Access, operator: Operator): Pr
   await consul(on, root, 'PUT /v1/agent/check/register', { body });
   await operator.follow(
     [
-      `echo ${NAMESPACE_PASSWORD} | synod namespace create team --protocol etcd --port 2479 --root-password-stdin`,
+      `echo ${NAMESPACE_PASSWORD} > team.password`,
+      'synod namespace create team --protocol etcd --port 2479 --root-password-file team.password',
     ],
     { on },
   );
@@ -181,11 +182,9 @@ async function expectRefused(
   );
 }
 
-function filesWith(directory: string, texts: readonly string[], except?: RegExp): string[] {
+function filesWith(directory: string, texts: readonly string[]): string[] {
   return readdirSync(directory, { recursive: true, withFileTypes: true })
-    .flatMap((entry) =>
-      entry.isFile() && !except?.test(entry.name) ? join(entry.parentPath, entry.name) : [],
-    )
+    .flatMap((entry) => (entry.isFile() ? join(entry.parentPath, entry.name) : []))
     .filter((path) => {
       const content = readFileSync(path);
       return texts.some((text) => content.includes(text));

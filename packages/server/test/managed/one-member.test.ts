@@ -4,7 +4,17 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { chownSync, copyFileSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chownSync,
+  copyFileSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -43,6 +53,9 @@ test('a managed cluster of one', async (t) => {
     rotation(machine),
   );
   await t.test('the unit and synod start run the same member', () => laterStarts(t, machine));
+  await t.test('a rehearsal leaves nothing behind, and health shows how it went', () =>
+    rehearsal(t, machine),
+  );
   await t.test('a restore keeps settings and credentials', () => restore(t, machine));
 });
 
@@ -243,6 +256,34 @@ async function laterStarts(t: TestContext, machine: ManagedMachine): Promise<voi
   await machine.synod('namespace delete shifted --yes');
 }
 
+async function rehearsal(t: TestContext, machine: ManagedMachine): Promise<void> {
+  const [target, scratch] = [join(machine.root, 'rehearsed'), join(machine.root, 'scratch')];
+  mkdirSync(scratch);
+  await machine.synod(`backup create ${target}`);
+  const rehearse = (...flags: string[]) =>
+    new SynodProcess(t, ['backup', 'rehearse', target, ...flags], { ...machine.admin, TMPDIR: scratch });
+  const ended = async (code: number, ...flags: string[]): Promise<string> => {
+    const command = rehearse(...flags);
+    assert.equal((await command.ended).code, code, command.said);
+    assert.deepEqual(readdirSync(scratch), []);
+    return `${command.said}${await machine.synod('health')}`;
+  };
+  assert.doesNotMatch(await ended(128, '--', '--widht=1'), /last rehearsal/);
+  assert.match(
+    await ended(1, '--', '--only=kafka'),
+    /warning: The last rehearsal, of backup .* failed: .*kafka/,
+  );
+  assert.match(await ended(0), /keys +\d+ keys?\n.*The last rehearsal was/s);
+  assert.doesNotMatch(await machine.synod('health'), /rehearsal.*failed/);
+
+  const killed = rehearse();
+  await until(() => globSync(`${scratch}/*/data/admin.env`).length > 0);
+  const copy = variablesIn(globSync(`${scratch}/*/data/admin.env`)[0]!)['SYNOD_ENDPOINTS']!;
+  killed.child.kill('SIGKILL');
+  await until(() => readdirSync(scratch).length === 0);
+  await until(() => fetch(copy).catch(({ cause }) => cause.code === 'ECONNREFUSED'));
+}
+
 async function restore(t: TestContext, machine: ManagedMachine): Promise<void> {
   const [target, key] = [join(machine.root, 'backups'), join(machine.root, 'saved.key')];
   const file = await fileOfShop(machine, 'restored');
@@ -262,6 +303,7 @@ async function restore(t: TestContext, machine: ManagedMachine): Promise<void> {
     await rejoined.ended;
     assert.match(rejoined.said, /one restored from a backup/);
     assert.match(machine.process.said, /Schedule backups/);
+    assert.match(machine.process.said, /shares the original’s .*--as-copy/);
     assert.equal(/need new credentials/.test(machine.process.said), flags.length === 0);
     assert.equal(
       await machine.synod('get shop/b --print-value-only', flags.length > 0 ? file : machine.admin),

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { NEEDS_LOOPBACKS } from '@synod/network/test/system-needs.ts';
 import { persistently, until } from '@synod/network/test/until.ts';
 import { tokenOfKey } from '../../src/member/managed/set/set-port.ts';
@@ -34,6 +34,9 @@ test('a set of three', NEEDS_LOOPBACKS, async (t) => {
   );
   await t.test('all addresses change', () => move(set));
   await t.test('MS5: a restore that was killed at its end begins again', () => restore(set));
+  await t.test('B10: a copy refuses the key of its original, and does not keep it', (inner) =>
+    copy(inner, set),
+  );
   assert.equal(await first.synod('get kept --print-value-only'), 'yes');
 });
 
@@ -54,6 +57,8 @@ test('a wrong command line is refused at once', NEEDS_LOOPBACKS, async (t) => {
     ['--wal-dir=/tmp', /--wal-dir does not work in a set/],
     ['--with=kafka', /no capability "kafka"/],
     ['--backup=1', /--backup needs --restore/],
+    ['--as-copy', /--as-copy needs --restore/],
+    ['--as-copy=maybe', /--as-copy.*true or false/],
     ['--quota-backend-byte=1', /Did you mean --quota-backend-bytes/],
     [`--cluster-key=${set.path('short')}`, /--cluster-key.*at least 32/],
   ] as const)
@@ -222,4 +227,41 @@ async function restore(set: TestSet): Promise<void> {
   await set.stop(0, 1, 2);
   await set.start(0, 1, 2);
   assert.equal(await first.synod('get later --print-value-only'), 'yes');
+}
+
+async function copy(t: TestContext, original: TestSet): Promise<void> {
+  const { keyFile } = original;
+  const target = original.path('encrypted');
+  await original.machines[0]!.synod(`backup create ${target} --backup-key-file=${keyFile}`);
+  const set = await TestSet.create(t, 2);
+  set.size = 2;
+  set.flags = [
+    `--restore=${target}`,
+    '--as-copy',
+    `--backup-target=${target}`,
+    '--backup-key-file=cluster.key',
+  ];
+  set.spawn(1);
+  const refusal = async (...flags: string[]): Promise<string> => {
+    const { process } = set.spawn(0, ...flags);
+    assert.equal((await process.ended).code, 1, process.said);
+    return process.said;
+  };
+  assert.match(await refusal(), /--restore-key/);
+  await set.machines[1]!.kill();
+  assert.match(
+    await refusal('--size=1', `--cluster-key=${keyFile}`, `--restore-key=${keyFile}`),
+    /a copy needs a key of its own/,
+  );
+  set.flags.push(`--restore-key=${keyFile}`);
+  await set.start(0, 1);
+  const second = set.machines[1]!;
+  assert.equal(await second.synod('get later --print-value-only'), 'yes');
+  assert.match(await second.synod('health --wait'), /The cluster is isolated/);
+  assert.equal(
+    readFileSync(join(second.directory, 'cluster.key'), 'utf8'),
+    readFileSync(set.keyFile, 'utf8'),
+  );
+  const listed = await second.synod(`backup list ${target} --backup-key-file=${keyFile} -w json`);
+  assert.equal(JSON.parse(listed).backups.length, 1);
 }
