@@ -13,13 +13,13 @@ import { withoutSecrets } from '../../src/member/restore-copy.ts';
 const SECRET = 'of-the-original!';
 
 function copied(table: number, key: Uint8Array, value: Uint8Array): Uint8Array | undefined {
-  let row: Uint8Array | undefined;
+  const rows: Uint8Array[] = [];
   const filter = withoutSecrets(CAPABILITIES, { sawSetup() {} })({
-    put: (_table, _key, kept) => void (row = kept),
+    put: (_table, _key, kept) => void rows.push(kept),
   });
   filter.put(table, key, value);
-  assert.ok(!Buffer.from(row ?? []).includes(SECRET));
-  return row;
+  assert.ok(!Buffer.concat(rows).includes(SECRET));
+  return rows[0];
 }
 
 const copiedUser = (name: string, passwordHash?: string) =>
