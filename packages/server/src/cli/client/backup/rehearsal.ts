@@ -48,8 +48,6 @@ const BASE_PORTS = [20_000, 32_000] as const;
 const PORT_ATTEMPTS = 50;
 /** PostgreSQL replays its WAL after the unpacking, and more slowly. So the patience grows with the backup. */
 const PATIENCE = { leastMs: 60_000, timesUnpacking: 20 };
-/** These would give the copy the flags or the credentials of the original. The variables for S3 stay. */
-const FOREIGN_VARIABLES = /^(SYNOD_(?!POSTGRES_)|ETCD|CONSUL_|PG|DATABASE_URL$|NOTIFY_SOCKET$)/;
 
 /** Leaves nothing behind. Rejects with a message for the operator: with CommandFailure if the flags are wrong. */
 export async function rehearse(order: RehearsalOrder): Promise<RehearsalResult> {
@@ -69,7 +67,6 @@ class Copy {
   private readonly order: RehearsalOrder;
   private readonly scratch: ScratchDirectory;
   private readonly directory: string;
-  private readonly environment: NodeJS.ProcessEnv;
   private readonly member: ChildProcess;
   private readonly closed: Promise<void>;
   private readonly ending = new AbortController();
@@ -80,9 +77,6 @@ class Copy {
     this.order = order;
     this.scratch = scratch;
     this.directory = join(scratch.path, 'data');
-    this.environment = Object.fromEntries(
-      Object.entries(order.environment).filter(([name]) => !FOREIGN_VARIABLES.test(name)),
-    );
     // A backup of `synod start` does not tell which of these were on.
     const inGroupZero = CAPABILITIES.flatMap(({ name, isServedByObservers }) =>
       isServedByObservers ? name : [],
@@ -97,7 +91,7 @@ class Copy {
       [process.execPath, SYNOD, 'init', ...portFlags, ...order.flags, ...own],
       'KILL',
       {
-        env: this.environment,
+        env: environmentOfCopy(order.environment),
         outputs: ['pipe', 'pipe'],
       },
     );
@@ -146,7 +140,7 @@ class Copy {
     const script = '. "$0" && exec "$1" -p "JSON.stringify(process.env)"';
     const { admin } = homeFiles(this.directory);
     const variables = JSON.parse(
-      await run('/bin/sh', ['-c', script, admin, process.execPath], this.environment),
+      await run('/bin/sh', ['-c', script, admin, process.execPath], { PATH: this.order.environment['PATH'] }),
     );
     return {
       variables,
@@ -175,6 +169,18 @@ class Copy {
     };
     await pollUntil(check, { everyMs: LOOK_MS });
   }
+}
+
+/** On a member's machine, variables may give flags. The copy takes only those that name a capability's programs and the like. */
+function environmentOfCopy(environment: RehearsalOrder['environment']): NodeJS.ProcessEnv {
+  const kept = CAPABILITIES.flatMap(({ flags }) => Object.entries(flags))
+    .filter(([, { scope, kind }]) => scope === 'remembered' && kind === 'string')
+    .map(([name]) => `ETCD_${name.toUpperCase().replaceAll('-', '_')}`);
+  return Object.fromEntries(
+    Object.entries(environment).filter(
+      ([name]) => kept.includes(name) || !/^(ETCD_|NOTIFY_SOCKET$)/.test(name),
+    ),
+  );
 }
 
 async function untilHealthy({ synod }: CopyReader, patienceMs: number): Promise<void> {

@@ -4,7 +4,7 @@ import { callOwn } from '@synod/client/own-calls.ts';
 import { durationText } from '@synod/dashboard/text/quantities.ts';
 import { sizeText } from '../../../base/values/sizes.ts';
 import { BackupProblem } from '../../../services/backup/backup-problem.ts';
-import type { Rehearsal } from '../../../services/backup/taking/backup-history.ts';
+import type { RestoreRehearsal } from '../../../services/backup/taking/backup-history.ts';
 import { BACKUP_CALLS } from '../../../services/backup/taking/declared-calls.ts';
 import { clientCommand } from '../../../terminal/commands/client-command.ts';
 import { CommandFailure } from '../../../terminal/commands/command-failure.ts';
@@ -23,7 +23,7 @@ took, and removes the copy. Without a target it asks the cluster for the schedul
   examples: [
     'synod backup rehearse',
     'TMPDIR=/mnt/scratch synod backup rehearse s3://backups/synod --backup-key-file backup.key',
-    'synod backup rehearse /mnt/backups -- --without files --postgres-bin /usr/lib/postgresql/17/bin',
+    'synod backup rehearse /mnt/backups -- --without namespaces',
   ],
   async run(context) {
     const { flags, terminal, environment, client } = context;
@@ -32,7 +32,7 @@ took, and removes the copy. Without a target it asks the cluster for the schedul
     return withRepository({ ...context, words }, {}, async (repository) => {
       const manifest = await backupToRestore(repository, flags.backup, terminal);
       const { id: backupId, clusterId, bytes } = manifest;
-      const tell = (outcome: Pick<Rehearsal, 'tookMs' | 'problem'>) =>
+      const tell = (outcome: Pick<RestoreRehearsal, 'tookMs' | 'problem'>) =>
         callOwn(client, BACKUP_CALLS, 'rehearsed', { backupId, clusterId, ...outcome }).catch(
           ({ message }: Error) =>
             terminal.error(`Warning: \`synod health\` will not show this rehearsal: ${message}\n`),

@@ -4,7 +4,7 @@ import { counted } from '@synod/dashboard/text/quantities.ts';
 import { type HealthFinding, warning } from '../../../host/health.ts';
 import type { BackupSettings, MemberConfig } from '../../../host/member-config.ts';
 import { shellWord } from '../../../terminal/process/help-layout.ts';
-import { ageOfBackupMs, type BackupEvent, lastWhole, type Rehearsal } from './backup-history.ts';
+import { ageOfBackupMs, type BackupEvent, lastWhole, type RestoreRehearsal } from './backup-history.ts';
 
 export function backupFindings(
   events: readonly BackupEvent[],
@@ -46,7 +46,7 @@ export function backupFindings(
 
 /** About practice restores: at the original, and at a copy. */
 export function* practiceFindings(
-  rehearsal: Rehearsal | undefined,
+  rehearsal: RestoreRehearsal | undefined,
   { isIsolated, isManaged }: MemberConfig,
 ): Generator<HealthFinding> {
   if (rehearsal?.problem !== undefined)

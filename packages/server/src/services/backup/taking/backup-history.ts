@@ -44,7 +44,7 @@ export interface TargetReport {
 }
 
 /** Of `synod backup rehearse`. It has either a duration or a problem. */
-export interface Rehearsal {
+export interface RestoreRehearsal {
   readonly atMs: number;
   readonly backupId: string;
   readonly tookMs?: number | undefined;
@@ -53,7 +53,7 @@ export interface Rehearsal {
 
 export interface KnownBackups {
   /** The last one. */
-  readonly rehearsal?: Rehearsal | undefined;
+  readonly rehearsal?: RestoreRehearsal | undefined;
   /** Newest first. */
   readonly events: readonly BackupEvent[];
   /** Of the scheduled backup that the member is taking. */
@@ -63,7 +63,7 @@ export interface KnownBackups {
 /** Each of the two members learns of the other's backups. */
 export const HISTORY = question<readonly BackupEvent[], KnownBackups>('backup-history', 3_000);
 /** So that all members know of it at once. One that is down learns of it from `HISTORY`. */
-const REHEARSED = question<Rehearsal, object>('backup-rehearsed', 3_000);
+const REHEARSED = question<RestoreRehearsal, object>('backup-rehearsed', 3_000);
 /** The logs of which a backup would have a span now. A member asks itself, and gets an error if no capability has logs. */
 export const PRESENT_LOGS = question<null, string[]>('backup-logs', 1_000);
 const FILE = 'backups.json';
@@ -116,7 +116,7 @@ export function lastWhole(events: readonly BackupEvent[]): BackupEvent | undefin
 export class BackupHistory implements KnownBackups {
   events: readonly BackupEvent[] = [];
   running: KnownBackups['running'];
-  rehearsal: Rehearsal | undefined;
+  rehearsal: RestoreRehearsal | undefined;
   private readonly host: Host;
   private readonly path: string;
   /** Writes of the file run in turn. */
@@ -142,7 +142,7 @@ export class BackupHistory implements KnownBackups {
     host.members.serve(REHEARSED, (rehearsal) => this.merge([], [rehearsal]).then(() => ({})));
   }
 
-  async addRehearsal(outcome: Omit<Rehearsal, 'atMs'>): Promise<void> {
+  async addRehearsal(outcome: Omit<RestoreRehearsal, 'atMs'>): Promise<void> {
     await this.exchange();
     const rehearsal = { ...outcome, atMs: Math.max(this.host.time.nowMs(), (this.rehearsal?.atMs ?? 0) + 1) };
     await askAll(this.host, await membersOf(this.host.service), REHEARSED, rehearsal);
@@ -184,9 +184,9 @@ export class BackupHistory implements KnownBackups {
     return this.saving;
   }
 
-  private merge(more: readonly BackupEvent[], rehearsals: readonly Rehearsal[] = []): Promise<void> {
+  private merge(more: readonly BackupEvent[], rehearsals: readonly RestoreRehearsal[] = []): Promise<void> {
     const events = merged([...this.events, ...more]);
-    const rehearsal = rehearsals.reduce<Rehearsal | undefined>(
+    const rehearsal = rehearsals.reduce<RestoreRehearsal | undefined>(
       (last, one) => (one.atMs > (last?.atMs ?? 0) ? one : last),
       this.rehearsal,
     );

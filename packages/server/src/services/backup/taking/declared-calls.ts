@@ -1,11 +1,11 @@
 /** The calls behind `synod backup` and `synod snapshot save`. */
 import { ownService } from '@synod/client/own-calls.ts';
 import type { BackupActions } from '../repository/backup-feed.ts';
-import type { Rehearsal } from './backup-history.ts';
+import type { RestoreRehearsal } from './backup-history.ts';
 
 export interface MemberBackupActions extends BackupActions {
   history(input: object): Promise<object>;
-  rehearsed(input: Omit<Rehearsal, 'atMs'> & { readonly clusterId: string }): Promise<object>;
+  rehearsed(input: Omit<RestoreRehearsal, 'atMs'> & { readonly clusterId: string }): Promise<object>;
   groups(input: object): Promise<{ readonly groups: readonly string[] }>;
 }
 
