@@ -43,7 +43,7 @@ export const DRILL_BUGS = {
     find: 'const self =',
     replacement: 'return true; $&',
   },
-  // B10. A copy's store gets the original's rows as they are.
+  // B13. A copy's store gets the original's rows as they are.
   'copy-keeps-secrets': {
     drill: 'copy',
     file: 'member/restore-copy.ts',

@@ -12,6 +12,7 @@ import {
   execute,
   POSTGRES_BIN,
   PostgresCluster,
+  type PostgresMember,
   skip,
   synodPostgres,
   valueAt,
@@ -50,8 +51,9 @@ test('PG17 every restore leaves subscriptions off, until the operator resumes th
   await original.killAll();
 
   for (const restore of [
-    async ({ options }) => (await synod('backup', 'restore', target, ...restoreFlags(options))).stderr,
-    ({ options }) =>
+    async ({ options }: PostgresMember) =>
+      (await synod('backup', 'restore', target, ...restoreFlags(options))).stderr,
+    ({ options }: PostgresMember) =>
       synodPostgres('restore', file, '--data-dir', options.dataDir, `--postgres-bin=${POSTGRES_BIN}`),
   ]) {
     const restored = await prepared();

@@ -1,4 +1,4 @@
-/** Takes the original's secrets out of the rows of a restore `--as-copy`, before they reach the disk (B10). */
+/** Takes the original's secrets out of the rows of a restore `--as-copy`, before they reach the disk (B13). */
 
 import { randomBytes } from 'node:crypto';
 import { latin1Decode } from '@synod/consensus';

@@ -25,19 +25,19 @@ function copied(table: number, key: Uint8Array, value: Uint8Array): Uint8Array |
 const copiedUser = (name: string, passwordHash?: string) =>
   copied(TABLE.auth, rowKey.write(ROW_KIND.user, 1), encodeUser({ name, passwordHash, roles: ['shop'] }));
 
-test('B10 a user keeps its roles, and can get a new password', () => {
+test('B13 a user keeps its roles, and can get a new password', () => {
   const { roles, passwordHash } = decodeUser(copiedUser('ann', SECRET)!);
   assert.deepEqual(roles, ['shop']);
   assert.notEqual(passwordHash, undefined);
   assert.equal(decodeUser(copiedUser('app')!).passwordHash, undefined);
 });
 
-test('B10 of Consul’s tokens only the anonymous one stays', () => {
+test('B13 of Consul’s tokens only the anonymous one stays', () => {
   assert.equal(copiedUser(userOfToken(accessorOf(SECRET))), undefined);
   assert.notEqual(copiedUser(userOfToken(ANONYMOUS)), undefined);
 });
 
-test('B10 a namespace keeps its authentication, without root’s password', () => {
+test('B13 a namespace keeps its authentication, without root’s password', () => {
   const key = { id: 'A', user: 'root', sealedSecret: SECRET, createdMs: 1 };
   const namespace = {
     name: 'team',
@@ -55,7 +55,7 @@ test('B10 a namespace keeps its authentication, without root’s password', () =
   assert.equal(NAMESPACE_ROW.decode(copied(NAMESPACES_TABLE, Uint8Array.of(1), row)!).root?.edition, 3);
 });
 
-test('B10 a session of ZooKeeper gets another password', () => {
+test('B13 a session of ZooKeeper gets another password', () => {
   const writer = new ByteWriter();
   writer.u8(1);
   writer.latin1(SECRET);

@@ -8,7 +8,7 @@ import { ManagedMachine, variablesIn } from './machines.ts';
 
 const skip = !existsSync('/usr/lib/postgresql') && 'it needs the PostgreSQL of Debian';
 
-test('MC16: a deleted user loses its database login, and its role keeps its data', { skip }, async (t) => {
+test('MC18: a deleted user loses its database login, and its role keeps its data', { skip }, async (t) => {
   const machines = await Promise.all(['m1', 'm2', 'm3'].map((name) => ManagedMachine.create(t, name)));
   const [first, ...others] = machines as [ManagedMachine, ...ManagedMachine[]];
   // PostgreSQL may run as another user.

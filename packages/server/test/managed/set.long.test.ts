@@ -34,7 +34,7 @@ test('a set of three', NEEDS_LOOPBACKS, async (t) => {
   );
   await t.test('all addresses change', () => move(set));
   await t.test('MS5: a restore that was killed at its end begins again', () => restore(set));
-  await t.test('B10: a copy refuses the key of its original, and does not keep it', (inner) =>
+  await t.test('B13: a copy refuses the key of its original, and does not keep it', (inner) =>
     copy(inner, set),
   );
   assert.equal(await first.synod('get kept --print-value-only'), 'yes');

@@ -1,5 +1,5 @@
 /**
- * Ends the logins of deleted users (MC16). A role counts as a user's only if it has a password from that user's credentials files.
+ * Ends the logins of deleted users (MC18). A role counts as a user's only if it has a password from that user's credentials files.
  * It loses that password and its sessions, and keeps its rights and all that it owns.
  */
 import { MEMBER_CALLER } from '@synod/coordination';
