@@ -99,9 +99,9 @@ export async function backupToRestore(
   terminal: Pick<Terminal, 'error'>,
 ): Promise<BackupManifest> {
   tellOfKeptVersions(repository, terminal);
+  warnIfBlind(repository, terminal);
   const found = await repository.find(given);
   if (given !== '') return await repository.manifest(found);
-  warnIfBlind(repository, terminal);
   const manifest = (await newestBackup(repository)) ?? (await repository.manifest(found));
   const { id, gaps, clusterId } = manifest;
   if (gaps.length > 0)

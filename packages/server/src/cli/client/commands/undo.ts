@@ -147,8 +147,8 @@ async function chooseBackup(
       terminal.error(`Warning: ${error.message}.\n`);
     });
     if (!repository) continue;
+    warnIfBlind(repository, terminal);
     if (timeMs !== undefined) {
-      warnIfBlind(repository, terminal);
       const flag = '--backup ID in the place of --at';
       const manifest = await newestBackup(repository, { untilMs: timeMs, isWanted, flag });
       if (manifest !== undefined) return { repository, manifest };
