@@ -84,7 +84,7 @@ export const COPY: Drill = {
     );
     assert.match(listed.stderr, /key/);
     assert.notEqual(listed.code, 0);
-    assert.deepEqual(await sql(copies[0], ofCopy[0], 'show cron.max_running_jobs'), [['0']]);
+    assert.deepEqual(await sql(copies[0], ofCopy[0], 'show cron.database_name'), [['synod_member']]);
     await sql(copies[0], ofCopy[0], 'drop subscription feed');
     await sleep(WATCH_MS);
 

@@ -289,7 +289,9 @@ async function restore(t: TestContext, machine: ManagedMachine): Promise<void> {
   const file = await fileOfShop(machine, 'restored');
   copyFileSync(join(machine.directory, 'cluster.key'), key);
   await machine.synod(`config set backup-target ${target}`);
-  await until(async () => /last verified backup/.test(await machine.synod('health --wait')), { everyMs: 200 });
+  await until(async () => /last verified backup/.test(await machine.synod('health --wait')), {
+    everyMs: 200,
+  });
   for (const flags of [[`--cluster-key=${key}`], []]) {
     await machine.kill();
     const former = `${machine.directory}-${flags.length}`;

@@ -63,8 +63,8 @@ export const DEFAULT_PARAMETERS: ServerParameters = {
   max_standby_streaming_delay: '1s',
 };
 
-/** pg_cron knows the first from version 1.6 on. */
-export const WITHOUT_JOBS = { 'cron.launch_active_jobs': 'off', 'cron.max_running_jobs': '0' };
+/** pg_cron has a switch only from version 1.6 on. So it looks for its jobs in a database that has none. */
+export const WITHOUT_JOBS = { 'cron.database_name': MEMBER_NAME };
 /** Subscriptions and jobs act on the world outside, where no gate holds them. */
 export const WITHOUT_WORKERS = { ...WITHOUT_JOBS, max_logical_replication_workers: '0' };
 
