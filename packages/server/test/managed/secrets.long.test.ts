@@ -275,9 +275,7 @@ test(
     await m1.kill();
     await m1.spawn('init').line(/"msg":"started"/);
     await until(async () =>
-      /no leader.*copy cluster\.key from the data directory of m1 into that of m3/s.test(
-        (await m1.attempt('health', root)).stdout,
-      ),
+      /no leader.*m3 answers.*copy the newest cluster\.key/s.test((await m1.attempt('health', root)).stdout),
     );
     copyFileSync(join(m1.directory, 'cluster.key'), join(m3.directory, 'cluster.key'));
     await persistently(() => m1.synod('put shade dark', root));

@@ -72,7 +72,7 @@ function unreachable(survey: Survey, { id, name, peerUrls }: SurveyedMember): He
   if (refused !== undefined)
     return degraded(
       `${name} answers at ${addresses}, but ${refused.name} gets no link to it: ${refused.report!.refusals![id]}.`,
-      `Read the log of ${name}, and compare its clock and its certificates with those of the others. If it was down during \`synod secrets rotate\`, copy cluster.key from the data directory of ${refused.name} into that of ${name}, unless its disk was the lost one.`,
+      `Read the log of ${name}, and compare its clock and its certificates with those of the others. If a member was down during \`synod secrets rotate\`, and its disk is not the lost one, copy the newest cluster.key into its data directory. The newest has the most lines.`,
     );
   if (hearing.length === 0)
     return degraded(`${name} cannot be reached.`, `Start ${name}, or repair the network to ${addresses}.`);
