@@ -1,4 +1,4 @@
-/** A machine of a managed cluster. It wires the production code for settings and recovery as the server does. */
+/** A machine of a managed cluster. It wires the production code for settings, secrets and recovery as the server does. */
 
 import {
   type ConsensusCore,
@@ -32,6 +32,7 @@ import type { RecoveryCoordinator } from '@synod/coordination/control/recovery/c
 import { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
 import type { RecoveryPorts } from '@synod/coordination/control/recovery/own-copies.ts';
 import type { GroupIdentity, RecoveryFacts } from '@synod/coordination/control/recovery/recovery-record.ts';
+import type { Sealing } from '@synod/coordination/control/rotation/member-keys.ts';
 import { CAPABILITY_FINDINGS } from '@synod/coordination/control/survey.ts';
 import {
   type ClusterSettings,
@@ -47,12 +48,15 @@ import { isWorldFailure } from '../model/rule-broken.ts';
 import type { HostedWorld, HostingMember } from '../placement/hosting-member.ts';
 import { removeFiles } from '../placement/simulated-copy.ts';
 import type { Lineage } from './lineage.ts';
+import { FIRST_AUTHORITY, MachineSecrets, trustEachOther } from './machine-secrets.ts';
 import type { OperationMutant } from './operation-mutants.ts';
 
 export interface ManagedWorld extends HostedWorld {
   readonly hosts: readonly ManagedMachine[];
   /** Of group 0. */
   readonly lineage: Lineage;
+  /** Undefined: nobody rotates the secrets in this world. */
+  readonly sealing: Sealing | undefined;
   /** A machine is about to apply these entries of group 0. */
   applying(machine: ManagedMachine, entries: readonly Entry[]): void;
   /** A machine is about to store these facts. */
@@ -71,10 +75,9 @@ const DATABASE = 'database';
 const UPKEEP_MS = 500;
 /** A peer that a member refuses as removed stops after this long. */
 const REFUSAL_MS = 3_000;
-const NO_AUTHORITY = { trusted: [], sealedKey: '', bridges: [] };
 
 export function firstSetup(settings: ClusterSettings): ClusterSetup {
-  return { version: 1, settings, clients: NO_AUTHORITY, members: NO_AUTHORITY };
+  return { version: 1, settings, clients: FIRST_AUTHORITY, members: FIRST_AUTHORITY };
 }
 
 export class ManagedMachine extends PilotingMember {
@@ -85,6 +88,7 @@ export class ManagedMachine extends PilotingMember {
   isLost = false;
   /** Durable. */
   setup = firstSetup({});
+  readonly secrets: MachineSecrets = new MachineSecrets(this);
   release: Release = { name: 'first', fault: undefined };
   /** From its stop for new settings until it serves again. */
   isRestarting = false;
@@ -148,12 +152,19 @@ export class ManagedMachine extends PilotingMember {
   }
 
   override isLinkedTo(other: HostingMember): boolean {
-    return super.isLinkedTo(other) && !this.refuses(other.id) && !(other as ManagedMachine).refuses(this.id);
+    const peer = other as ManagedMachine;
+    return (
+      super.isLinkedTo(peer) &&
+      trustEachOther(this.setup, peer.setup) &&
+      !this.refuses(peer.id) &&
+      !peer.refuses(this.id)
+    );
   }
 
   override receive(from: MemberId, lane: Lane, bytes: Uint8Array, group: GroupNumber = GROUP_ZERO): void {
     if (this.life === undefined) return;
     const sender = this.world().hosts.find(({ id }) => id === from);
+    if (sender !== undefined && !trustEachOther(this.setup, sender.setup)) return;
     if (sender !== undefined && this.refuses(from)) sender.hearOfRemoval();
     const isGone = this.life.machine.directory.standing(from) === 'gone';
     if (sender === undefined || !(isGone || this.recovery!.ignores(from, group)))
@@ -200,6 +211,7 @@ export class ManagedMachine extends PilotingMember {
     const life = super.createLife({ ...parts, strictReconfiguration: true, mayFeed });
     const { ports } = this.control!;
     this.settings!.attach(ports);
+    if (this.world().sealing !== undefined) this.secrets.attach(ports, this.world(), this.mutant);
     ports.members.serve(CAPABILITY_FINDINGS, () => []);
     this.mutant?.control?.(this.control!);
     this.coordinator = recovery.serve({
@@ -306,6 +318,12 @@ export class ManagedMachine extends PilotingMember {
     const { control, life } = this;
     const setup = this.isServing ? life!.machine.state(setupModule).setup : undefined;
     if (setup === undefined) return;
+    if (this.world().sealing !== undefined) {
+      const { keys } = this.secrets;
+      await keys.take(setup);
+      await keys.usersInGrace(setup);
+      if (keys.isOutdated(setup) || this.life !== life) return;
+    }
     settings.see(setup);
     // The server's calls fail when a life ends. Here they would never end.
     const ended = new Promise<false>((resolve) => {

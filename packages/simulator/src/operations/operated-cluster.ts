@@ -20,6 +20,7 @@ import { AsyncRun } from '../run/async-run.ts';
 import { World, type WorldOptions } from '../run/world.ts';
 import type { Settle } from '../run/world-kind.ts';
 import { Lineage, UNCOMPARED } from './lineage.ts';
+import { NamedSealing } from './machine-secrets.ts';
 import { ManagedMachine, type ManagedWorld } from './managed-machine.ts';
 import type { OperationMutant } from './operation-mutants.ts';
 import { GroupWriter } from './writer.ts';
@@ -52,12 +53,15 @@ export class OperatedCluster implements ManagedWorld {
   readonly tally: Record<string, number> = {};
   /** A platform such as Kubernetes runs the machines. */
   readonly isSet: boolean;
+  readonly sealing: NamedSealing | undefined;
   /** When the faults ended. */
   healedMs = Number.POSITIVE_INFINITY;
   /** The plan that the operator last agreed to. Undefined: no recovery is under way. */
   agreed: RecoveryPlan | undefined;
   /** Called when a recovery has given its first order. */
   onOrdered: (() => void) | undefined;
+  /** Called after entries of group 0 have reached the lineage. */
+  onApplied: (() => void) | undefined;
   private readonly seed: number;
   private readonly lineages = new Map<string, Lineage>();
   private readonly layout: readonly string[];
@@ -69,6 +73,9 @@ export class OperatedCluster implements ManagedWorld {
     this.seed = options.seed;
     this.random = random;
     this.isSet = new SeededRandom(options.seed, 'set').chance(0.3);
+    this.sealing = new SeededRandom(options.seed, 'change of new disks').chance(0.5)
+      ? new NamedSealing()
+      : undefined;
     this.layout = random.pick(LAYOUTS);
     this.mishapChance = options.faults?.includes('crash') === false ? 0 : random.pick([0, 0.03, 0.15]);
     const members = random.pick([3, 3, 4, 5, 5]);
@@ -249,6 +256,7 @@ export class OperatedCluster implements ManagedWorld {
 
   applying({ place }: ManagedMachine, entries: readonly Entry[]): void {
     this.lineage.applies(place, entries);
+    this.onApplied?.();
     if (this.world.observers.length === 0) return;
     // An observer that starts anew gets the generation of the cluster as it is then.
     const { generation } = this.lineage.machine.state(observersModule);

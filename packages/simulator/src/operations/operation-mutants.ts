@@ -11,9 +11,11 @@ import type { MemberControl } from '@synod/coordination/control/member-control.t
 import { type MemberReport, REPORT } from '@synod/coordination/control/member-report.ts';
 import type { MemberRecovery } from '@synod/coordination/control/recovery/member-recovery.ts';
 import type { OwnCopies } from '@synod/coordination/control/recovery/own-copies.ts';
+import type { RotateCommand, RotatePorts } from '@synod/coordination/control/rotation/rotation-command.ts';
 import type { Survey } from '@synod/coordination/control/survey.ts';
 import { planGroups } from '@synod/coordination/groups/planner.ts';
 import type { Mutant } from '../members/mutant.ts';
+import type { MachineSecrets } from './machine-secrets.ts';
 
 export interface OperationMutant extends Mutant {
   readonly control?: (control: MemberControl) => void;
@@ -29,6 +31,9 @@ export interface OperationMutant extends Mutant {
   readonly clock?: (clock: ClusterClock) => void;
   readonly settings?: (settings: RollingSettings) => void;
   readonly recovery?: (recovery: MemberRecovery, isNewProcess: boolean) => void;
+  /** For each life. */
+  readonly secrets?: (secrets: MachineSecrets) => void;
+  readonly rotating?: (command: RotateCommand, ports: RotatePorts) => void;
 }
 
 /** Changes the answers that a member gives to one question. */
@@ -144,6 +149,58 @@ export const OPERATION_MUTANTS: readonly OperationMutant[] = [
     of: 'MC9',
     what: 'only the command takes a setting back that the members cannot start with',
     settings: (settings) => void Object.assign(settings, { takeBack: async () => {} }),
+  },
+  {
+    name: 'key-not-stored',
+    of: 'MC10',
+    what: 'a member accepts the new key without storing it',
+    secrets: ({ keys }) => void Object.assign(keys, { keepOffered() {} }),
+  },
+  {
+    name: 'stage-ends-early',
+    of: 'MC11',
+    what: 'a member that answers counts as one that has taken the stage up',
+    secrets({ steps }) {
+      const standings = steps['standings'].bind(steps);
+      steps['standings'] = async () =>
+        (await standings()).map((one) => ({
+          ...one,
+          standing: one.standing && { ...one.standing, version: Infinity },
+        }));
+    },
+  },
+  {
+    name: 'old-ca-counts-for-root',
+    of: 'MC12',
+    what: 'the old CA counts for a user who gets the role root during the grace period',
+    secrets: ({ keys }) => void Object.assign(keys, { unprivileged: (users: string[]) => users }),
+  },
+  {
+    name: 'secret-only-in-memory',
+    of: 'MC14',
+    what: 'the command calls before it has written root’s new secret down',
+    rotating: (_, { pending }) => void Object.assign(pending, { add() {} }),
+  },
+  {
+    name: 'return-needs-quorum',
+    of: 'MC16',
+    what: 'only a member with a leader helps one that has missed a rotation',
+    secrets(secrets) {
+      const answer = (Object.getPrototypeOf(secrets) as MachineSecrets).sealedSetup.bind(secrets);
+      secrets.sealedSetup = (key) =>
+        secrets.keys.parts.ports.cluster.service.hasLeader ? answer(key) : undefined;
+    },
+  },
+  {
+    name: 'idle-rotation',
+    of: 'MC17',
+    what: 'the pending secret of a finished rotation passes for a new one, and the command does not try the old credentials',
+    rotating(command) {
+      const continues = command['continues'].bind(command);
+      command['continues'] = async (last, hasGrace) =>
+        (last.stage === 'done' && command.secret !== undefined) || (await continues(last, hasGrace));
+      command['check'] = async () => {};
+    },
   },
   {
     name: 'ready-before-served',

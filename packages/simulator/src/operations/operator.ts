@@ -18,6 +18,7 @@ import type { ManagedMachine } from './managed-machine.ts';
 import { MACHINES_MAX, type OperatedCluster } from './operated-cluster.ts';
 import { recoverWithout } from './recover-command.ts';
 import { RollingUpdate } from './rolling-update.ts';
+import { Rotations } from './rotations.ts';
 import { SetPlatform } from './set-platform.ts';
 
 const LISTED_MAX = 7;
@@ -36,6 +37,7 @@ export class Operator {
   private readonly cluster: OperatedCluster;
   /** A swarm: each kind of operation is in a world or not. */
   private readonly operations: readonly (() => Promise<unknown>)[];
+  private readonly rotations: Rotations | undefined;
   private joins = 0;
 
   constructor(cluster: OperatedCluster) {
@@ -66,12 +68,18 @@ export class Operator {
     this.operations = [random.pick(all), ...chosen, ...(cluster.isSet ? [...ofSet, ...ofSet] : [])].map(
       (operation) => operation.bind(this),
     );
+    this.rotations = cluster.sealing && new Rotations(cluster, this);
   }
 
   async operate(untilMs: number): Promise<void> {
-    const { cluster } = this;
+    const { cluster, rotations } = this;
     const { random, time, hosts } = cluster;
+    let hasRotated = false;
     do {
+      if (rotations !== undefined && random.chance(hasRotated ? 0.2 : 0.7)) {
+        await rotations.run();
+        hasRotated = true;
+      }
       await random.pick(this.operations)();
       await time.sleep(random.skewed(10, 5_000));
     } while (cluster.nowMs < untilMs && hosts.length < MACHINES_MAX - MACHINES_KEPT);
@@ -154,6 +162,11 @@ export class Operator {
   private async begin(machine: ManagedMachine, what: string): Promise<void> {
     const { cluster } = this;
     machine.setup = cluster.lineage.machine.state(setupModule).setup!;
+    const { sealedKey } = machine.setup.members;
+    const holder = cluster.hosts.find(
+      ({ setup, secrets }) => secrets !== machine.secrets && setup.members.sealedKey === sealedKey,
+    );
+    machine.secrets.keepPassphrases(holder!.secrets.passphrases);
     // The machine tries the settings before it enters.
     if (machine.cannotStartWith(machine.setup.settings)) return machine.destroy();
     machine.switchOn();
@@ -196,7 +209,7 @@ export class Operator {
   }
 
   /** `synod health --without`. */
-  private async canDoWithout(machines: readonly ManagedMachine[]): Promise<boolean> {
+  async canDoWithout(machines: readonly ManagedMachine[]): Promise<boolean> {
     const { cluster } = this;
     const without = machines.map(({ id }) => id);
     const failures = await cluster.ask(this.someMember(), async (at) =>
@@ -269,7 +282,7 @@ export class Operator {
   }
 
   /** `synod member remove`. */
-  private async remove(id: string, at = this.someMember()): Promise<string | undefined> {
+  async remove(id: string, at = this.someMember()): Promise<string | undefined> {
     this.cluster.note(`removes ${id}`);
     const result = await this.cluster.ask(
       at,
