@@ -15,7 +15,7 @@ testWorld({
     'rotationsKilled',
     'returnsWithoutQuorum',
   ],
-  shortSeeds: [1, 5, 930008, 930018],
+  shortSeeds: [930025, 930038, 930110, 930131],
   longSeeds: 60,
   knownSeeds: {
     'stuck-leader-stays': 2,
