@@ -88,8 +88,7 @@ export async function restoreSetup(
   terminal.error(`Restored backup ${manifest.id}. The cluster runs ${protocol}.\n`);
   if (leftOut.length > 0) terminal.error(`Left out: ${leftOut.join(', ')}.\n`);
   // Nothing in a copy leads to the original's backups.
-  if (!('as-copy' in options))
-    noteOrigin(dataDirectory, repository, manifest, options['restore-key'] ?? keyFile.text);
+  if (!isCopy) noteOrigin(dataDirectory, repository, manifest, options['restore-key'] ?? keyFile.text);
   const backend = openBackend({ directory: dataDirectory }, () => {});
   const stored = setupIn(backend);
   await backend.close();

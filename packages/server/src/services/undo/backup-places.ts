@@ -13,6 +13,8 @@ export interface BackupPlaces {
   /** Absolute, on the member's machine. */
   readonly keyFiles: readonly string[];
   readonly origin: ClusterOrigin | undefined;
+  /** A copy of a backup on the member's machine must leave it this much free space. */
+  readonly floorBytes?: number | undefined;
 }
 
 /** The backup from which a cluster was restored. */
@@ -41,10 +43,11 @@ export function backupPlacesOf({
   dataDirectory,
   backups: { schedule },
   isManaged,
+  diskFloorBytes,
 }: MemberConfig): BackupPlaces {
   const path = join(dataDirectory, FILE);
   const note = existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : {};
   const { origin, keyFile } = note.version === VERSION ? note : { origin: undefined, keyFile: '' };
   const keyFiles = [schedule?.keyFile, keyFile, isManaged && join(dataDirectory, 'cluster.key')];
-  return { target: schedule?.target, keyFiles: keyFiles.filter(Boolean), origin };
+  return { target: schedule?.target, keyFiles: keyFiles.filter(Boolean), origin, floorBytes: diskFloorBytes };
 }

@@ -1,4 +1,4 @@
-/** Finds the backups of a running cluster for an undo: in the schedule's target, and in the one from which it was restored. */
+/** Finds the backups of a running cluster for an undo or a rehearsal: in the schedule's target, and in the one from which it was restored. */
 import { existsSync, readFileSync } from 'node:fs';
 import { parseEnv } from 'node:util';
 import { CallFailure } from '@synod/client/call-failure.ts';
@@ -63,25 +63,42 @@ export class ClusterBackups {
 
   /** Rejects with BackupProblem or ConfigFailure. */
   async open(address: string): Promise<BackupRepository> {
-    const { context, places } = this;
-    const isBucket = s3Place(address) !== undefined;
-    if (!isBucket && context.flags.from === '' && !existsSync(address))
+    const { context } = this;
+    if (s3Place(address) === undefined && context.flags.from === '' && !existsSync(address))
       throw new BackupProblem(
-        `the cluster's backups are in ${address}, which this machine lacks. Run the command on a member's machine, or give a copy with --from`,
+        `the cluster's backups are in ${address}, which this machine lacks. Run the command on a member's machine, or name a copy of that directory`,
       );
     const given = givenPassphrases(context);
-    const keyFiles = [...new Set(places.flatMap((place) => place.keyFiles))];
-    const sources = { readFile: readFileSync, workingDirectory: '/' };
-    const found = keyFiles.flatMap(
-      (text) => orNone(() => passphrasesIn({ text, origin: '' }, sources)) ?? [],
-    );
     return await openRepository(
-      openTarget(address, isBucket ? bucketVariables(context) : {}),
-      given.length > 0 ? given : found,
+      openTarget(address, this.variables(address)),
+      given.length > 0 ? given : this.keyFiles().flatMap(passphrasesOrNone),
       { mayBePlain: given.length === 0 },
       context.terminal,
     );
   }
+
+  /** The given one, or else those of the members that this machine has. The schedule's comes first. */
+  keyFiles(): string[] {
+    const given = this.context.flags['backup-key-file'];
+    if (given !== '') return [given];
+    const named = new Set(this.places.flatMap(({ keyFiles }) => keyFiles));
+    return [...named].filter((file) => passphrasesOrNone(file).length > 0);
+  }
+
+  /** The environment in which this target opens. @throws BackupProblem */
+  variables(address: string): TargetVariables {
+    return s3Place(address) === undefined ? this.context.environment : bucketVariables(this.context);
+  }
+
+  /** The highest `--min-free-bytes` of the members. */
+  get floorBytes(): number {
+    return Math.max(0, ...this.places.map(({ floorBytes = 0 }) => floorBytes));
+  }
+}
+
+function passphrasesOrNone(text: string): string[] {
+  const sources = { readFile: readFileSync, workingDirectory: '/' };
+  return orNone(() => passphrasesIn({ text, origin: '' }, sources)) ?? [];
 }
 
 /** The shell's, unless it has none for S3, or those of `admin.env`. */
