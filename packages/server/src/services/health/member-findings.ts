@@ -72,7 +72,7 @@ function unreachable(survey: Survey, { id, name, peerUrls }: SurveyedMember): He
   if (refused !== undefined)
     return degraded(
       `${name} answers at ${addresses}, but ${refused.name} gets no link to it: ${refused.report!.refusals![id]}.`,
-      `Read the log of ${name}, and compare its clock and its certificates with those of the others. If a member was down during \`synod secrets rotate\`, and its disk is not the lost one, copy the newest cluster.key into its data directory. The newest has the most lines.`,
+      `Read the log of ${name}, and compare its clock and its certificates with those of the others. If a member was down during \`synod secrets rotate\`, and its disk is not the lost one, copy the newest cluster.key into its data directory. The newest has the most lines. If only a witness has it, also copy its setup.json there, as newer-setup.json.`,
     );
   if (hearing.length === 0)
     return degraded(`${name} cannot be reached.`, `Start ${name}, or repair the network to ${addresses}.`);
