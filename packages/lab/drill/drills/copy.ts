@@ -17,19 +17,21 @@ import { OldDisk } from '../old-disk.ts';
 import type { Operator } from '../operator.ts';
 import type { Site } from '../site.ts';
 import type { Drill } from './drill.ts';
-import { accessIn, backupWords, joinEmpty, scheduleBackup } from './managed.ts';
+import { accessIn, backupWords, joinEmpty } from './managed.ts';
 import { initWithApplication } from './stolen-disk.ts';
 
 /** It stands for a publisher of PostgreSQL, and for the service of a health check. */
 const SOURCE = { host: '127.0.2.1', port: 5432 };
+const TARGET = '/mnt/backups --backup-key-file /mnt/safe/cluster.key';
 const NAMESPACE_PASSWORD = 'password-of-the-namespace';
 /** Longer than the interval of the check, and than PostgreSQL's pause between two starts of a subscription. */
 const WATCH_MS = 6_000;
 
 export const COPY: Drill = {
   init: initWithApplication,
-  configure({ founders, machines }) {
+  configure({ founders, machines, plan }) {
     founders[0].settings['consul-check-targets'] = SOURCE.host;
+    founders[0].settings['backup-target'] = join(plan.directory, 'backups');
     founders[0].settings['backup-key-file'] = 'cluster.key';
     machines[3]!.settings['workers'] = '1';
   },
@@ -46,20 +48,16 @@ export const COPY: Drill = {
       socket.destroy();
     });
     await once(source.listen(SOURCE), 'listening');
-    await scheduleBackup(site, operator);
+    cpSync(join(on.dataDir, 'cluster.key'), join(plan.directory, 'cluster.key'));
     const token = await addOutwardData(on, root, operator);
     await until('the original calls its source', () => sourceCalls > 3);
     await load.stop();
-    await operator.follow(['synod backup create /mnt/backups --backup-key-file /mnt/safe/cluster.key'], {
-      on,
-      words,
-    });
+    await operator.follow([`synod backup create ${TARGET}`], { on, words });
     // From here on, a call at the source is the copy's.
     await sql(on, root, 'alter subscription feed disable');
     await consul(on, root, 'PUT /v1/agent/check/deregister/source');
     await sleep(WATCH_MS / 2);
     sourceCalls = 0;
-    const backupsBefore = readdirSync(words['/mnt/backups']!, { recursive: true });
 
     const dialled = await startCopy(site, operator, copies);
     await operator.follow(['synod user credentials shop --file copy-shop.env'], { on: copies[0] });
@@ -75,7 +73,7 @@ export const COPY: Drill = {
     await assert.rejects(consul(copies[0], ofCopy[0], 'GET /v1/acl/token/self', { token }), /403/);
     const inNamespace = `synod --endpoints ${copies[0].host}:2479 --user root:${NAMESPACE_PASSWORD} get a`;
     assert.match(
-      (await operator.attempt(inNamespace, { on: copies[0], words: same(inNamespace) })).stderr,
+      (await operator.attempt(inNamespace, { on: copies[0], words: { [inNamespace]: inNamespace } })).stderr,
       /authentication failed/,
     );
     const listed = await operator.attempt(
@@ -100,13 +98,16 @@ export const COPY: Drill = {
     for (const { dataDir } of copies) assert.deepEqual(filesWith(dataDir, secrets), []);
     assert.match(filesWith(join(plan.directory, `disk-of-${on.name}`), secrets).join(), /state\.lmdb/);
     assert.equal(sourceCalls, 0);
+    const { backups } = JSON.parse(
+      await operator.follow([`synod backup list ${TARGET} -w json`], { on, words }),
+    );
+    assert.equal(new Set(backups.map(({ clusterId }: { clusterId: string }) => clusterId)).size, 1);
     const own = copies.flatMap(({ host, peerUrl }) => [`${host}:`, new URL(peerUrl).host]);
     const addresses = new Set(readFileSync(dialled, 'utf8').trim().split('\n'));
     assert.deepEqual(
       [...addresses].filter((address) => !own.some((one) => address.startsWith(one))),
       [],
     );
-    assert.deepEqual(readdirSync(words['/mnt/backups']!, { recursive: true }), backupsBefore);
     plan.say(
       `the copy has called only its own ${addresses.size} addresses, and has none of ${secrets.length} secrets`,
     );
@@ -189,11 +190,6 @@ function filesWith(directory: string, texts: readonly string[]): string[] {
       const content = readFileSync(path);
       return texts.some((text) => content.includes(text));
     });
-}
-
-/** Words that keep the operator from taking a real address for an example. */
-function same(line: string): Record<string, string> {
-  return { [line]: line };
 }
 
 async function sql({ addresses }: Machine, access: Access, statement: string): Promise<string[][]> {

@@ -95,14 +95,13 @@ export function backupWords({ plan }: Site, name: string): Record<string, string
 }
 
 /** Resolves to a moment that the first backup covers. */
-export async function scheduleBackup(site: Site, operator: Operator): Promise<number> {
+async function scheduleBackup(site: Site, operator: Operator): Promise<number> {
   const [on] = site.founders;
   const words = backupWords(site, 'backups');
   const sinceMs = performance.now();
   await operator.follow(new Section('cluster', 'Back up').block('backup-target'), { on, words });
-  const key = 'backup-key-file' in on.settings ? ' --backup-key-file /mnt/safe/cluster.key' : '';
   const isBackedUp = async () =>
-    (await operator.attempt(`synod backup verify /mnt/backups${key}`, { on, words })).code === 0;
+    (await operator.attempt('synod backup verify /mnt/backups', { on, words })).code === 0;
   await until('the schedule has made a backup', isBackedUp, { withinMs: 120_000, everyMs: 3_000 });
   return sinceMs;
 }
