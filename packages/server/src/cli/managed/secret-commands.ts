@@ -70,6 +70,8 @@ export const secretsRotate = clientCommand({
       command.forgetPending();
       return code;
     } catch (error) {
+      if (error instanceof CallFailure && error.kind === 'unauthenticated')
+        tell('If another rotation has replaced these credentials, load the admin.env of a member.');
       return failWith(error);
     } finally {
       login.close();
