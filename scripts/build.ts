@@ -53,6 +53,7 @@ const ENTRIES = {
 /** Sources that locate another file at run time: the path in the source, and the path in dist/. */
 const PLACES: Readonly<Record<string, readonly [source: string, built: string]>> = {
   'dev-member.ts': ['../../synod.js', './synod.js'],
+  'rehearsal.ts': ['../../../synod.js', './synod.js'],
   'run-tasks.ts': ['./worker.ts', './sim-worker.js'],
   'worker-process.ts': ['../../member-worker.ts', './member-worker.js'],
   'page-files.ts': ['../../../../../dashboard/', './dashboard/'],

@@ -70,6 +70,7 @@ class Copy {
   private readonly member: ChildProcess;
   private readonly closed: Promise<void>;
   private readonly ending = new AbortController();
+  private isUnpacked = false;
   private isReady = false;
   private lastWords = '';
 
@@ -99,6 +100,7 @@ class Copy {
     this.member.stdout?.on('data', () => (this.isReady = true));
     createInterface({ input: this.member.stderr! }).on('line', (line) => {
       this.lastWords = line;
+      this.isUnpacked ||= line.startsWith('Restored backup');
       if (/^\d+ %$/.test(line)) order.progress(`restores the backup: ${line}`);
     });
     this.closed = new Promise((resolve) => this.member.once('close', () => resolve(this.ending.abort())));
@@ -108,8 +110,11 @@ class Copy {
     const { progress } = this.order;
     const startMs = performance.now();
     progress('restores the backup');
-    await this.until(() => this.isReady);
+    await this.until(() => this.isUnpacked);
     const patienceMs = PATIENCE.leastMs + PATIENCE.timesUnpacking * (performance.now() - startMs);
+    progress('starts the copy');
+    if (!(await this.until(() => this.isReady, patienceMs)))
+      throw new Error(`the copy does not get ready: ${this.lastWords}`);
     const reader = await this.reader();
     progress('waits until the copy is healthy');
     await this.watching(untilHealthy(reader, patienceMs));
@@ -158,7 +163,7 @@ class Copy {
     return work;
   }
 
-  private async until(isDone: () => boolean): Promise<void> {
+  private async until(isDone: () => boolean, timeoutMs = Number.POSITIVE_INFINITY): Promise<boolean> {
     const check = (): boolean => {
       if (this.order.interrupted.aborted) throw new Error('interrupted');
       if (this.ending.signal.aborted && this.member.exitCode === EXIT_USAGE)
@@ -167,7 +172,7 @@ class Copy {
       this.scratch.checkRoom(this.order.floorBytes);
       return isDone();
     };
-    await pollUntil(check, { everyMs: LOOK_MS });
+    return (await pollUntil(check, { everyMs: LOOK_MS, timeoutMs })) ?? false;
   }
 }
 
