@@ -96,3 +96,17 @@ test('the last report is printed without a further line, and a late piece of it 
   log.print("\tpassword 's3cret'");
   assert.deepEqual(lines, ['STATEMENT:  alter role shop', '\t***']);
 });
+
+test('a long statement is passed on while it arrives, and stays whole unless it has a password', () => {
+  const rows = Array<string>(20_000).fill("\t('http://shop:80/a','ann@shop'),");
+  const lines: string[] = [];
+  const log = new ServerLog((line) => lines.push(line));
+  for (const line of ['STATEMENT:  insert into t values', ...rows]) log.print(line);
+  assert.ok(lines.length > 15_000);
+  log.flush();
+  log.print('\t(1)');
+  log.flush();
+  assert.deepEqual(lines.slice(1), [...rows, '\t(1)']);
+  const values = "('s3cret'),\n".repeat(20_000);
+  assert.doesNotMatch(logged(`STATEMENT:  insert into t (password) values ${values}`).join(), /s3cret/);
+});

@@ -1,7 +1,7 @@
 /** Hides passwords in PostgreSQL's log. A statement that has one may be malformed, so it is not parsed, but cut where a password could begin. */
 
 const MANAGES_LOGINS = /\b(create|alter)\s+(role|user|group|subscription|server)\b/i;
-const NAMES_PASSWORD = /passw(or)?d(?! authentication)|:\/\/[^\s:/]{0,256}:\S{0,256}@/i;
+const NAMES_PASSWORD = /passw(or)?d(?! authentication)|:\/\/[^\s:/]{0,256}:(?!\d+\/)\S{0,256}@/i;
 /** The beginning of a string, of a dollar quote, of a row's values, or of a password in a connection string. */
 const VALUE = /(?:\b(?:E|U&))?'|\$(?:[^\s\d$][^\s$]*)?\$|(?<=row contains |\)=)\(|(?<=password=)(?!\$\d)/i;
 /** In a statement about logins, the password may lack its quotes by mistake. */
@@ -13,7 +13,7 @@ export const HIDDEN = '***';
 /**
  * @param parts of one report: its message, DETAIL, CONTEXT, STATEMENT and so on, each from its label on. The message may repeat a
  * password that only the statement shows to be one.
- * @returns the same texts, unless the report may have a password
+ * @returns the same array, unless the report may have a password
  */
 export function withoutSqlPasswords(parts: readonly string[]): readonly string[] {
   if (!parts.some((part) => MANAGES_LOGINS.test(part) || NAMES_PASSWORD.test(part))) return parts;

@@ -11,6 +11,8 @@ const SEVERITY = /(DEBUG|INFO|NOTICE|WARNING|ERROR|LOG|FATAL|PANIC|DETAIL|HINT|Q
 const FURTHER_PART = /^(DETAIL|HINT|QUERY|CONTEXT|STATEMENT):/;
 /** The server writes a report at once, so it is whole after this silence. */
 const REPORT_END_MS = 20;
+/** A longer report is printed in pieces, so that it does not hold the thread. */
+const HELD_LENGTH_MAX = 65_536;
 
 export class ServerLog {
   /** For `log_line_prefix`. A line that names a client also has the process id, by which the client is found. */
@@ -20,6 +22,8 @@ export class ServerLog {
   private readonly addresses = new Map<number, { readonly text: string }>();
   /** The parts of the last report, which is not printed yet. A text may have several lines. */
   private readonly report: { readonly prefix: string; text: string }[] = [];
+  /** Whether what was printed last may have a password, which a further line could go on with. */
+  private wasSecret = true;
   private readonly silence = setTimeout(() => this.flush(), REPORT_END_MS).unref();
 
   constructor(printed: (line: string) => void, prefix = DEFAULT_PREFIX) {
@@ -30,10 +34,11 @@ export class ServerLog {
   print(line: string): void {
     this.silence.refresh();
     if (line.startsWith('\t')) {
+      if ((this.report.at(-1)?.text.length ?? 0) > HELD_LENGTH_MAX) this.flush();
       const part = this.report.at(-1);
       if (part !== undefined) part.text += `\n${line}`;
-      // Only the beginning of its statement could tell whether this line has a password.
-      else this.printed(`\t${HIDDEN}`);
+      else if (this.wasSecret) this.printed(`\t${HIDDEN}`);
+      else this.report.push({ prefix: '', text: line });
       return;
     }
     const at = Math.max(0, line.search(SEVERITY));
@@ -46,7 +51,9 @@ export class ServerLog {
   /** Prints the last report now. */
   flush(): void {
     const parts = this.report.splice(0);
-    const texts = withoutSqlPasswords(parts.map(({ text }) => text));
+    const given = parts.map(({ text }) => text);
+    const texts = withoutSqlPasswords(given);
+    if (parts.length > 0) this.wasSecret = texts !== given;
     for (const [at, { prefix }] of parts.entries())
       for (const line of `${prefix}${texts[at]}`.split('\n')) this.printed(line);
   }
