@@ -57,6 +57,14 @@ test('MC18: a deleted user loses its database login, and its role keeps its data
   await first.synod('role add any');
   await persistently(() => assert.rejects(open('shop', next), /authentication failed/));
 
+  // To judge all these roles takes half a minute, and a deletion must not wait for that.
+  const verifier = await admin.value("select rolpassword from pg_authid where rolname = 'own'");
+  await admin.query(
+    Array.from({ length: 3_000 }, (_, at) => `create role r${at} password '${verifier}'`).join(';'),
+  );
+  await admin.query(`create role late login password '${await addUser('late')}'`);
+  assert.match((await first.attempt('user delete late')).stderr, /role late has lost its password/);
+
   const log = machines.map(({ process }) => process.said).join();
   assert.match(log, /STATEMENT: +create role shop login password \*{3}/);
   assert.ok(!log.includes(password));

@@ -279,7 +279,7 @@ export class Postgres implements RunningCapability {
       disk: diskOfGroup(host.disk, groupName),
       stopped: AbortSignal.any([this.stopping.signal, group.closing]),
       settings: { ...settings, parameters: { ...walSizesFor(floorBytes), ...settings.parameters, ...held } },
-      passwordOf: (role) => this.passwords.passwordsOf(role).current,
+      passwordOf: (role) => this.passwords.ofUser(role),
       changes,
     });
     const router = new PrimaryRouter(supervisor);

@@ -18,9 +18,11 @@ import type { SqlConnection } from '../wire/sql-connection.ts';
 import type { ProxiedSession } from './client-session.ts';
 import { LOW_GENERATIONS, passwordOf } from './password-rotation.ts';
 
-const ROLES = `select oid, rolname, quote_ident(rolname), coalesce(rolpassword, '') from pg_authid
-  where (rolcanlogin or rolpassword is not null) and rolname not in ('postgres', current_user)`;
-type RoleRow = [oid: string, role: string, quotedRole: string, verifier: string];
+/** Those without a password come first, because the others take long, and the rows grow old meanwhile. */
+const ROLES = `select oid, rolname, coalesce(rolpassword, '') from pg_authid
+  where (rolcanlogin or rolpassword is not null) and rolname not in ('postgres', current_user)
+  order by rolpassword is not null`;
+type RoleRow = [oid: string, role: string, verifier: string];
 
 export class DeletedUsers {
   private readonly host: BasicHost;
@@ -29,7 +31,6 @@ export class DeletedUsers {
   private readonly chosen = new Map<string, string>();
   /** What the last complete round began with. */
   private seen = '';
-  private round: Promise<unknown> = Promise.resolve();
 
   constructor(host: BasicHost, sessions: Iterable<ProxiedSession>) {
     this.host = host;
@@ -56,7 +57,7 @@ export class DeletedUsers {
     return (await this.endAll(supervisor, user)).get(user) ?? 'none';
   }
 
-  /** One round at a time, because PostgreSQL refuses two changes of a role at once. */
+  /** Rounds may overlap. The first is long if there are many roles, and the round for one user must not wait for it. */
   private endAll(supervisor: Supervisor, only?: string): Promise<Map<string, LoginEnd>> {
     const { standby } = supervisor;
     const work = async (connection: SqlConnection) => {
@@ -71,17 +72,14 @@ export class DeletedUsers {
       for (const row of orphans) ends.set(row[1], await this.endOne(supervisor, connection, row));
       return ends;
     };
-    const run = () =>
-      present(standby, 'only a ready member has a round').server.withConnection(work, BEYOND_MAX_CONNECTIONS);
-    const round = this.round.then(run, run);
-    this.round = round;
-    return round;
+    const { server } = present(standby, 'only a ready member has a round');
+    return server.withConnection(work, BEYOND_MAX_CONNECTIONS);
   }
 
   private async endOne(
     { primary }: Supervisor,
     connection: SqlConnection,
-    [oid, role, quotedRole, verifier]: RoleRow,
+    [oid, role, verifier]: RoleRow,
   ): Promise<LoginEnd> {
     const { service, log } = this.host;
     const stored = answered(
@@ -92,11 +90,18 @@ export class DeletedUsers {
       const found = await this.generationOf(role, verifier, stored);
       if (found === undefined) return 'chosen';
       if (primary === undefined) return 'waiting';
+      // The user may have been added during a long round.
+      if (answered(await read(service, authModule, true, (auth) => auth.user(role) !== undefined)))
+        return 'none';
       // A later user of this name must not get the same password.
       const generation = Math.max(stored, found + 1);
       const raise = { module: 'setup', kind: 'raisePasswordGeneration', user: role, generation } as const;
       answered(await submit(service, setupModule, raise, MEMBER_CALLER));
-      await connection.query(`alter role ${quotedRole} password null`);
+      // ALTER ROLE would also take a password that somebody has set meanwhile.
+      const changed = await connection.query(
+        `update pg_authid set rolpassword = null where oid = ${oid} and rolpassword = '${verifier}' returning oid`,
+      );
+      if (changed.length === 0) return 'waiting';
       log.info('took the password from the PostgreSQL role of a deleted user', { user: role });
     }
     for (const session of this.sessions) session.endIfRevoked(new Map([[role, '']]), false);

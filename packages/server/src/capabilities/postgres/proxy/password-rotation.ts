@@ -7,11 +7,14 @@ import { createHmac } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
+import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import { isInGrace, type SetupState, setupModule } from '@synod/coordination/setup/setup-module.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import type { OldSecret, Revocation } from '../../../host/old-secrets.ts';
+import { answered } from '../../../host/own-calls.ts';
+import { read } from '../../../host/service-calls.ts';
 import { lastingPassphrase, lastingSecret } from '../../../services/access-keys/lasting-secret.ts';
 import { currentPassphrases, isSameSecret } from '../../../services/access-keys/secret-seal.ts';
 import { SessionTracker } from '../moving/session-tracker.ts';
@@ -183,7 +186,13 @@ export class PasswordRotation {
     return isSameSecret(clientFinal, transcript[2]) ? { ...finalsWith(current), serverFinal } : undefined;
   }
 
-  passwordsOf(role: string): { current: string; former: string[] } {
+  /** Undefined: no user has the role's name. */
+  async ofUser(role: string): Promise<string | undefined> {
+    const user = answered(await read(this.host.service, authModule, false, (auth) => auth.user(role)));
+    return role === 'postgres' || user !== undefined ? this.passwordsOf(role).current : undefined;
+  }
+
+  private passwordsOf(role: string): { current: string; former: string[] } {
     const state = present(this.state, 'a rotation is known from the state');
     const user = role === 'postgres' ? ROOT : role;
     const account = { capability: 'postgres', user, generation: state.passwordGeneration(user) };

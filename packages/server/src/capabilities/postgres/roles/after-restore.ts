@@ -78,7 +78,7 @@ export function haltFindings(subscriptions: readonly string[] = []): HealthFindi
   ];
 }
 
-/** Each role gets the password that a credentials file of the copy has for it. */
+/** Each role gets the password that a credentials file of the copy has for it. One without a user gets none. */
 async function replacePasswords(
   connection: SqlConnection,
   passwordOf: RoleParts['passwordOf'],
@@ -89,7 +89,8 @@ async function replacePasswords(
     "select rolname, quote_ident(rolname) from pg_authid where rolpassword is not null or rolname = 'postgres'",
   );
   for (const [role = '', quotedRole] of roles) {
-    const verifier = verifierOf(passwordOf(role), randomBytes(16).toString('base64'), ITERATIONS);
-    await connection.query(`alter role ${quotedRole} password '${verifier}'`);
+    const password = await passwordOf(role);
+    const verifier = password && `'${verifierOf(password, randomBytes(16).toString('base64'), ITERATIONS)}'`;
+    await connection.query(`alter role ${quotedRole} password ${verifier ?? 'null'}`);
   }
 }

@@ -23,8 +23,8 @@ export interface RoleParts extends ReignPorts {
   readonly home: string;
   readonly directory: ServerDirectory;
   readonly settings: PostgresSettings;
-  /** Only in a managed cluster: the password that a user's credentials file has for this role. */
-  readonly passwordOf: (role: string) => string;
+  /** Only in a managed cluster: the password that a user's credentials file has for this role. Undefined: there is no such user. */
+  readonly passwordOf: (role: string) => Promise<string | undefined>;
   readonly disk: HostDisk;
   readonly peers: PostgresPeers;
   /** Whether this member has a link to another. */
