@@ -54,6 +54,16 @@ test('a change of the cluster waits for what it has left unserved, and names wha
   );
 });
 
+test('the changing figures of a failure, and a finding that comes back, are no progress', async () => {
+  const show = [{ version: 2, members: [{ id: '1', name: 'm1', standing: { version: 2, conflicts: [] } }] }];
+  const full = (free: number) => verdictWith(['failure', `The disk has ${free} MiB free.`]);
+  const judge = [verdictWith(), full(9), verdictWith(['degraded', 'It is slow.']), full(8), verdictWith()];
+  assert.equal(
+    await runWith(enable, { words: ['queues'] }, { show, judge, enable: [{ version: 2 }] }),
+    'm1 has taken the change.\nWaiting: The disk has 9 MiB free.\nWaiting: It is slow.\n',
+  );
+});
+
 test('group list --wait waits for the leader of each group in use, and names a member that is down', async () => {
   const members = [{ name: 'm2', isUp: false, role: 'taker' }];
   const unused = { name: 'off', hosts: ['m1'] };

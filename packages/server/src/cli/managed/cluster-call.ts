@@ -63,6 +63,8 @@ export async function changeCluster(
   const warnings = new Set(
     absent.map(({ id, name }) => `${name || id} does not answer. It takes the change when it is back.`),
   );
+  /** By kind, as first seen. The figures of a failure, such as the free bytes, change without any progress. */
+  const failures = new Map<string, string>();
   const look = async (): Promise<string | undefined> => {
     const shown = await callCluster(context, 'show').catch(() => ({ members: [], version }));
     // After a change was taken back, the other members seem to have taken it.
@@ -98,7 +100,8 @@ export async function changeCluster(
     const lack = news.find(
       ({ severity }) => severity === 'failure' || (severity === 'degraded' && absent.length === 0),
     );
-    if (lack !== undefined) return lack.problem;
+    if (lack?.severity === 'failure' && !failures.has(kindOf(lack))) failures.set(kindOf(lack), lack.problem);
+    if (lack !== undefined) return failures.get(kindOf(lack)) ?? lack.problem;
     for (const { problem, remedy } of news) warnings.add(`${problem} ${remedy}`);
     if (verdict.observers !== undefined)
       warnings.add('This command does not wait for observers. They take the change within three minutes.');
@@ -117,20 +120,22 @@ function kindOf({ problem }: { readonly problem: string }): string {
   return problem.replace(/(?<![\w-])\d[\d.,]*/g, '');
 }
 
-/** @param look resolves to a sentence on what it waits for. A new sentence counts as progress */
+/** @param look resolves to a sentence on what it waits for. One that it has never given before counts as progress */
 async function whileProgressing(
   { terminal }: Context,
   look: () => Promise<string | undefined>,
 ): Promise<void> {
-  let last = { reason: '', atMs: 0 };
+  const seen = new Set<string>();
+  let progressMs = 0;
   const isDone = async (waitedMs: () => number): Promise<boolean> => {
     const reason = await look();
     if (reason === undefined) return true;
-    if (reason !== last.reason) {
-      last = { reason, atMs: waitedMs() };
+    if (!seen.has(reason)) {
+      seen.add(reason);
+      progressMs = waitedMs();
       terminal.error(`Waiting: ${printable(reason)}\n`);
     }
-    if (waitedMs() - last.atMs < STANDSTILL_MS_MAX) return false;
+    if (waitedMs() - progressMs < STANDSTILL_MS_MAX) return false;
     throw new CommandFailure(
       EXIT_FAILED,
       `the change is stored, but makes no progress. ${printable(reason)} A member restarts only when the others can do without it. \`synod health\` tells what to do`,
