@@ -140,6 +140,24 @@ async function tellsPruningFromHarm(t: TestContext, bucket: Bucket): Promise<voi
     assert.match((await at('pruned?at=10m').restore()).stderr, /takes a time with a zone/);
   });
 
+  await t.test('B10 what an earlier release has pruned stays away', async () => {
+    const { place, create, restore, files, ids } = at('earlier');
+    const [first, second] = [await create(), await create()];
+    const witness = `/safe/earlier/backups/${second.id}.done`;
+    const old = `earlier/backups/${second.id.replace(/^\d{4}/, '2001')}`;
+    const log = `${old.replace('backups/', 'logs/')}.log1`;
+    assert.equal((await bucket.s3.ok(`GET ${witness}`)).bytes.length, 1);
+    for (const name of [old, log]) await bucket.put(`/${name}`, 'of an earlier release');
+    await bucket.put(`/${old}.done`, '');
+    for (const name of await files(/\/2001/)) await harms.deleted(name);
+    assert.deepEqual(await ids(), [first.id, second.id]);
+    assert.doesNotMatch((await restore()).stderr, /somebody/);
+    assert.equal((await synod(`backup verify ${place} --all`)).code, 0);
+    proxy.requests.length = 0;
+    assert.equal((await synod(`backup prune ${place} --keep 2`)).stderr, '');
+    assert.ok(!proxy.requests.includes(`GET /safe/${log}`));
+  });
+
   for (const denied of [/versions=/, /versionId=/])
     await t.test(`credentials that lack ${denied} work, and hear what they do not see`, async (t) => {
       const { create, restore, files, ids } = at(randomBytes(4).toString('hex'));
@@ -188,6 +206,14 @@ test("on Synod's own file store", async (t) => {
   await bucket.put('?versioning', VERSIONING);
   await survivesHarm(t, bucket);
   await tellsPruningFromHarm(t, bucket);
+
+  await t.test('B10 a pruning lasts while versioning is suspended', async () => {
+    const { create, ids } = bucket.at('suspended');
+    await create();
+    await bucket.put('?versioning', VERSIONING.replace('Enabled', 'Suspended'));
+    const { id } = await create(' --keep 1');
+    assert.deepEqual(await ids(), [id]);
+  });
 });
 
 test('on MinIO', { skip: spawnSync('minio', ['--version']).error && 'it needs minio' }, async (t) => {

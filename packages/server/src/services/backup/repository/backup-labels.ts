@@ -3,11 +3,13 @@
  * name of its key. One listing therefore gives both, without a clock and without a key.
  */
 import type { FolderNames } from './kept-files.ts';
-import { BACKUP_ID } from './manifest.ts';
+import { BACKUP_ID, type BackupSummary } from './manifest.ts';
 
-/** Each manifest has an empty file with this ending beside it, so that its loss is noticed. */
+/** Each manifest has a file with this ending beside it, so that its loss is noticed. */
 export const WITNESS = '.done';
 const LABEL = /^(.+)\.label1-(\d+)-(\w+)$/;
+/** Pruners of earlier cluster versions leave no note. They remove no backup of this version or a later one. */
+const NOTES_VERSION = 13;
 
 export interface BackupLabel {
   readonly id: string;
@@ -16,14 +18,26 @@ export interface BackupLabel {
   readonly keyName: string;
   /** Its files were deleted, but not by a pruning, and the bucket has kept them. */
   readonly isHidden?: boolean;
+  /** Whoever prunes it leaves a note. Only then does a deletion without a note show harm. */
+  readonly needsNote?: boolean;
 }
 
 export function labelPath({ id, number, keyName }: BackupLabel): string {
   return `backups/${id}.label1-${number}-${keyName}`;
 }
 
+/** A listing shows its size, and so `needsNote`. */
+export function witnessOf({ clusterVersion = 0 }: BackupSummary): Uint8Array {
+  return Buffer.from(clusterVersion >= NOTES_VERSION ? '\n' : '');
+}
+
 /** Oldest first. Backups without a label have the target's first key. */
-export function labelsOf({ current, hidden, writtenMs }: FolderNames, firstKeyName: string): BackupLabel[] {
+export function labelsOf(
+  { current, hidden, firstVersion }: FolderNames,
+  firstKeyName: string,
+): BackupLabel[] {
+  const needsNote = (id: string) => Boolean(firstVersion(id + WITNESS)?.bytes);
+  const writtenMs = (id: string) => firstVersion(id)?.modifiedMs ?? 0;
   // A hidden witness may outlast the kept version of its manifest.
   const fileNames = [...hidden.filter((name) => !name.endsWith(WITNESS)), ...current];
   const labels = new Map<string, BackupLabel>();
@@ -44,7 +58,9 @@ export function labelsOf({ current, hidden, writtenMs }: FolderNames, firstKeyNa
     return Math.min(number, ...later.map((one) => one.number - 0.5));
   };
   return [...labels.values()]
-    .map((label) => ({ label: { ...label, isHidden: !shownIds.has(label.id) }, place: placeOf(label) }))
+    .map((label) => ({ ...label, isHidden: !shownIds.has(label.id), needsNote: needsNote(label.id) }))
+    .filter((label) => !label.isHidden || label.needsNote)
+    .map((label) => ({ label, place: placeOf(label) }))
     .sort((one, other) => one.place - other.place || 0)
     .map(({ label }) => label);
 }

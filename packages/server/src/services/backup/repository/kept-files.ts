@@ -2,7 +2,7 @@
  * Reads the files of a target, also those that somebody has deleted or overwritten, if the bucket has kept their versions (B10).
  * A file is written once, and its reader can tell whether the bytes are right. So any version that fits is the file.
  */
-import type { BackupTarget, FileSpan, FileVersion } from '../targets/backup-target.ts';
+import type { BackupTarget, FileSpan, FileVersion, TargetFile } from '../targets/backup-target.ts';
 
 /** A file with this ending, or a kept version of it, says that a pruning has removed the files of that backup in its folder. */
 const REMOVED = '.removed';
@@ -11,10 +11,9 @@ const ID = /^.*?Z-[\da-f]{12}/;
 
 export interface FolderNames {
   readonly current: readonly string[];
-  /** The files that are deleted, but not by a pruning. */
+  /** The files that are deleted, and have no note of a pruning. */
   readonly hidden: readonly string[];
-  /** Of a file's first version, by the target's clock. */
-  writtenMs(name: string): number;
+  firstVersion(name: string): TargetFile | undefined;
 }
 
 export class KeptFiles {
@@ -38,8 +37,8 @@ export class KeptFiles {
     const isPruned = (name: string): boolean =>
       [current, kept].some((names) => names.has(`${ID.exec(name)?.[0]}${REMOVED}`));
     const hidden = [...kept.keys()].filter((name) => !current.has(name) && !isPruned(name));
-    const writtenMs = (name: string) => (kept.get(name)?.[0] ?? current.get(name))?.modifiedMs ?? 0;
-    return { current: [...current.keys()], hidden, writtenMs };
+    const firstVersion = (name: string) => kept.get(name)?.[0] ?? current.get(name);
+    return { current: [...current.keys()], hidden, firstVersion };
   }
 
   /** The kept versions in a folder, by name. */
@@ -82,6 +81,6 @@ export class KeptFiles {
     if (note !== undefined) await target.write(note, new Uint8Array());
     for (const path of others) await target.remove(path);
     // Its version is hidden last, so a lifecycle rule ends it after those of the files.
-    if (note !== undefined) await target.remove(note);
+    if (note !== undefined && target.keepsWrites?.()) await target.remove(note);
   }
 }

@@ -51,7 +51,9 @@ export async function* keptLogs(
   repository: BackupRepository,
 ): AsyncGenerator<{ id: string; log: KeptLog | undefined }> {
   const { current, hidden } = await repository.files.names(FOLDER);
-  for (const name of [...current, ...hidden]) {
+  // An earlier release may have pruned the older logs, without a note.
+  const since = hidden.length > 0 && (await repository.listLabels()).find((one) => one.needsNote)?.id;
+  for (const name of [...current, ...hidden.filter((one) => since && one > since)]) {
     if (!name.endsWith(ENDING)) continue;
     const path = `${FOLDER}/${name}`;
     const stored = await repository.readSealed(path);

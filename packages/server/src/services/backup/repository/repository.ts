@@ -3,7 +3,7 @@ import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 import { awaitedLater } from '../../../base/runtime/awaited-later.ts';
 import { BackupProblem, NO_VERSION_LISTING, TargetRefusal } from '../backup-problem.ts';
 import type { BackupTarget, FileVersion } from '../targets/backup-target.ts';
-import { type BackupLabel, labelPath, labelsOf, WITNESS } from './backup-labels.ts';
+import { type BackupLabel, labelPath, labelsOf, WITNESS, witnessOf } from './backup-labels.ts';
 import { KeptFiles } from './kept-files.ts';
 import { OPENED_BYTES, PACK_BYTES } from './limits.ts';
 import {
@@ -59,7 +59,7 @@ export class EmptyTarget extends BackupProblem {
   constructor({ target, files }: BackupRepository) {
     const remedy = files.isBlind
       ? `. The bucket may have kept deleted ones, but ${NO_VERSION_LISTING}`
-      : `. To read the bucket as it was before a pruning, add ?at=TIME to its address`;
+      : `. To read the bucket as it was before a pruning or a deletion, add ?at=TIME to its address`;
     super(`${target.address} has no backups${target.hasVersions?.() ? remedy : ''}`);
   }
 }
@@ -243,7 +243,7 @@ export class BackupRepository {
     const path = manifestPath(manifest.id);
     await target.write(labelPath({ id: manifest.id, number, keyName: seal.keyName }), new Uint8Array());
     await target.write(path, seal.close(Buffer.from(JSON.stringify(manifest)), path, 0));
-    await target.write(path + WITNESS, new Uint8Array());
+    await target.write(path + WITNESS, witnessOf(manifest));
   }
 
   async forget(id: string): Promise<void> {

@@ -119,6 +119,7 @@ function watched(target: BackupTarget): BackupTarget {
     keepFree: (space) => target.keepFree?.(space),
     list: (folder) => watch(() => target.list(folder)),
     hasVersions: () => target.hasVersions?.() === true,
+    keepsWrites: () => target.keepsWrites?.() === true,
     keptVersions: (folder) => watch(async () => target.keptVersions?.(folder)),
     retentionOf: (path) => watch(async () => target.retentionOf?.(path)),
     retain: (path, retention) => watch(async () => target.retain?.(path, retention)),

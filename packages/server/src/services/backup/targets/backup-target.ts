@@ -14,6 +14,8 @@ export interface BackupTarget {
   keepFree?(space: KeptFree): void;
   /** Whether the answers so far show that deleted and overwritten files are kept. */
   hasVersions?(): boolean;
+  /** Whether a deletion would keep the file that was written last. It would not while the bucket's versioning is suspended. */
+  keepsWrites?(): boolean;
   /** The versions that are no longer current, newest first. Undefined: the target does not tell. */
   keptVersions?(folder: string): Promise<FileVersion[] | undefined>;
   /** Undefined: the file has no Object Lock. */

@@ -63,6 +63,7 @@ export class S3Target implements BackupTarget {
   /** Until the store has answered once, a wrong address is more likely than an outage. */
   private hasAnswered = false;
   private isVersioned = false;
+  private isLastWriteKept = false;
   private listsVersions = true;
   private readsVersions: boolean | undefined;
 
@@ -92,6 +93,10 @@ export class S3Target implements BackupTarget {
 
   hasVersions(): boolean {
     return this.isVersioned;
+  }
+
+  keepsWrites(): boolean {
+    return this.isLastWriteKept;
   }
 
   async keptVersions(folder: string): Promise<FileVersion[] | undefined> {
@@ -175,6 +180,7 @@ export class S3Target implements BackupTarget {
     // A bucket with Object Lock takes no upload without this digest.
     const headers = { 'content-md5': hash('md5', body, 'base64') };
     const reply = await this.ask({ method: 'PUT', path, headers, body });
+    this.isLastWriteKept = (reply.headers['x-amz-version-id'] ?? 'null') !== 'null';
     // A bucket that retains its files refuses the repetition of an upload whose answer was lost.
     if (isRefusal(reply.status) && (await this.read(path).catch(() => undefined))?.equals(body)) return;
     this.succeeded(reply);
