@@ -68,7 +68,8 @@ async function bucketAt(t: TestContext, s3: DoorClient, key: Credentials) {
         const { code, stdout, stderr } = await synod(
           `backup restore ${place} --data-dir ${directory}${flags}`,
         );
-        return { code, stderr, id: /^Restored backup (\S+)/.exec(stdout)?.[1] };
+        const warnings = stderr.replace(/^The new cluster shares .*\n/m, '');
+        return { code, stderr: warnings, id: /^Restored backup (\S+)/.exec(stdout)?.[1] };
       },
       ids: async (): Promise<string[]> =>
         JSON.parse((await synod(`backup list ${place} -w json`)).stdout).backups.map(({ id }: never) => id),
