@@ -269,10 +269,7 @@ async function rehearsal(t: TestContext, machine: ManagedMachine): Promise<void>
     return `${command.said}${await machine.synod('health')}`;
   };
   assert.doesNotMatch(await ended(128, '--', '--widht=1'), /last rehearsal/);
-  assert.match(
-    await ended(1, '--', '--only=kafka'),
-    /warning: The last rehearsal, of backup .* failed: .*kafka/,
-  );
+  assert.match(await ended(1, '--', '--only=kafka'), /warning: The last rehearsal failed: backup .*kafka/);
   assert.match(await ended(0), /keys +\d+ keys?\n.*The last rehearsal was/s);
   assert.doesNotMatch(await machine.synod('health'), /rehearsal.*failed/);
 

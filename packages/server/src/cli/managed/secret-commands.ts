@@ -12,7 +12,7 @@ import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { pathWithHome } from '../../base/flags/home-path.ts';
 import type { OldSecret } from '../../host/old-secrets.ts';
 import { SECRET_CALLS } from '../../member/managed/declared-calls.ts';
-import { clientCommand } from '../../terminal/commands/client-command.ts';
+import { type CommandContext, clientCommand } from '../../terminal/commands/client-command.ts';
 import { CommandFailure } from '../../terminal/commands/command-failure.ts';
 import { booleanFlag, textFlag } from '../../terminal/commands/flags.ts';
 import { callService, firstWord, type OwnContext, report } from '../../terminal/commands/own-commands.ts';
@@ -70,9 +70,7 @@ export const secretsRotate = clientCommand({
       command.forgetPending();
       return code;
     } catch (error) {
-      if (error instanceof CallFailure && error.kind === 'unauthenticated')
-        tell('If another rotation has replaced these credentials, load the admin.env of a member.');
-      return failWith(error);
+      return failWith(error, context);
     } finally {
       login.close();
     }
@@ -86,7 +84,7 @@ export const secretsStatus = clientCommand({
   examples: ['synod secrets status'],
   run(context) {
     firstWord(context, 'no argument', NO_WORDS);
-    return showStatus(context);
+    return showStatus(context).catch((error) => failWith(error, context));
   },
 });
 
@@ -98,7 +96,9 @@ export const secretsFinish = clientCommand({
   examples: ['synod secrets finish'],
   async run(context) {
     firstWord(context, 'no argument', NO_WORDS);
-    await new FinishCommand({ pollUntil, troubleOf, as: () => callsOf(context) }).finish().catch(failWith);
+    await new FinishCommand({ pollUntil, troubleOf, as: () => callsOf(context) })
+      .finish()
+      .catch((error) => failWith(error, context));
     return showStatus(context);
   },
 });
@@ -115,7 +115,9 @@ function callsOf(context: OwnContext): RootCalls {
   };
 }
 
-function failWith(error: unknown): never {
+function failWith(error: unknown, { terminal }: Pick<CommandContext, 'terminal'>): never {
+  if (error instanceof CallFailure && error.kind === 'unauthenticated')
+    terminal.error('If a rotation has replaced these credentials, load the admin.env of a member.\n');
   throw error instanceof ControlRefusal ? new CommandFailure(EXIT_FAILED, error.message) : error;
 }
 

@@ -61,6 +61,11 @@ export class ClusterBackups {
     return [...new Set(known.filter((address) => address !== undefined))];
   }
 
+  /** Whether the schedule writes there. */
+  isOwn(address: string): boolean {
+    return this.places.some(({ target }) => target === address);
+  }
+
   /** Rejects with BackupProblem or ConfigFailure. */
   async open(address: string): Promise<BackupRepository> {
     const { context } = this;

@@ -4,9 +4,9 @@ import { callOwn } from '@synod/client/own-calls.ts';
 import { durationText } from '@synod/dashboard/text/quantities.ts';
 import { sizeText } from '../../../base/values/sizes.ts';
 import { BackupProblem } from '../../../services/backup/backup-problem.ts';
-import type { BackupManifest } from '../../../services/backup/repository/manifest.ts';
-import type { RestoreRehearsal } from '../../../services/backup/taking/backup-history.ts';
-import { BACKUP_CALLS } from '../../../services/backup/taking/declared-calls.ts';
+import type { BackupManifest, BackupSummary } from '../../../services/backup/repository/manifest.ts';
+import type { BackupRepository } from '../../../services/backup/repository/repository.ts';
+import { BACKUP_CALLS, type RehearsalOutcome } from '../../../services/backup/taking/declared-calls.ts';
 import { ClusterBackups, SOURCE_FLAGS } from '../../../services/undo/cluster-backups.ts';
 import { UNDO_CALLS } from '../../../services/undo/serve-undo.ts';
 import { type CommandContext, clientCommand } from '../../../terminal/commands/client-command.ts';
@@ -36,70 +36,69 @@ took, and removes the copy. Without a target it takes the cluster's newest backu
 });
 
 async function run(context: Context): Promise<number> {
-  const { terminal } = context;
+  const { flags, terminal } = context;
   checkFormat(context);
   const words = context.words.slice(0, context.wordsBeforeDashes);
-  const { backups, address, manifest } = await choose(
-    context,
-    firstWord({ ...context, words }, 'at most one target', { min: 0 }),
-  );
-  const { id: backupId, bytes } = manifest;
-  warnOfGaps(terminal, manifest);
-  const ofBackup = [
-    `--restore=${address}`,
-    `--backup=${backupId}`,
-    `--cluster-key=${backups.keyFiles()[0] ?? ''}`,
-  ];
-  const { tookMs, found } = await rehearse({
-    manifest,
-    flags: [...ofBackup, ...context.words.slice(words.length)],
-    floorBytes: backups.floorBytes,
-    environment: backups.variables(address),
-    interrupted: terminal.interrupted,
-    progress: (doing) => terminal.progress(doing),
-  }).catch(async (error: Error) => {
-    if (error instanceof CommandFailure) throw error;
-    if (!terminal.interrupted.aborted) await tellCluster(context, manifest, { problem: error.message });
-    throw new BackupProblem(`the rehearsal of backup ${backupId} failed: ${error.message}`);
-  });
-  terminal.progress('');
-  await tellCluster(context, manifest, { tookMs });
-  return report(context, { backupId, bytes, tookMs, found }, [
-    `Backup ${backupId} (${sizeText(bytes)}) was restored and healthy in ${durationText(tookMs / 1000)}. The copy is removed. It had:`,
-    ...alignedRows(Object.entries(found)).map((line) => `  ${line}`),
-  ]);
-}
-
-/** @param from the target, or empty */
-async function choose(context: Context, from: string) {
-  const { flags, terminal } = context;
+  const from = firstWord({ ...context, words }, 'at most one target', { min: 0 });
   const withTarget = { ...context, flags: { ...flags, from } };
   // A target may be rehearsed on a machine that knows no cluster.
   const asks = from === '' || context.isGiven('endpoints');
   const backups = asks ? await ClusterBackups.ask(withTarget) : new ClusterBackups(withTarget);
-  let id = flags.backup;
-  const own = from === '' ? await callService(context, UNDO_CALLS, 'identify', { of: '' }) : undefined;
   const [address] = backups.addresses();
   if (address === undefined)
     throw badArguments(
       'the cluster has no scheduled backups, or this user lacks the role root. Give a target',
     );
-  const repository = await backups.open(address);
-  // Several clusters may share a target.
-  if (id === '' && own !== undefined)
-    id =
-      (await newestBackup(repository, { isWanted: ({ clusterId }) => clusterId === own.clusterId }))?.id ??
-      '';
-  return { backups, address, manifest: await backupToRestore(repository, id, terminal) };
+  let { clusterId } = backups.isOwn(address)
+    ? await callService(context, UNDO_CALLS, 'identify', { of: '' })
+    : { clusterId: undefined };
+  try {
+    const manifest = await choose(context, await backups.open(address), clusterId);
+    const { id: backupId, bytes } = manifest;
+    clusterId = manifest.clusterId;
+    const { tookMs, found } = await rehearse({
+      manifest,
+      flags: [
+        ...[`--restore=${address}`, `--backup=${backupId}`, `--cluster-key=${backups.keyFiles()[0] ?? ''}`],
+        ...context.words.slice(words.length),
+      ],
+      floorBytes: backups.floorBytes,
+      environment: backups.variables(address),
+      interrupted: terminal.interrupted,
+      progress: (doing) => terminal.progress(doing),
+    }).catch((error: Error) => {
+      throw error instanceof CommandFailure
+        ? error
+        : new BackupProblem(`backup ${backupId}: ${error.message}`);
+    });
+    terminal.progress('');
+    await tellCluster(context, { clusterId, tookMs });
+    return report(context, { backupId, bytes, tookMs, found }, [
+      `Backup ${backupId} (${sizeText(bytes)}) was restored and healthy in ${durationText(tookMs / 1000)}. The copy is removed. It had:`,
+      ...alignedRows(Object.entries(found)).map((line) => `  ${line}`),
+    ]);
+  } catch (error) {
+    if (error instanceof BackupProblem && clusterId !== undefined && !terminal.interrupted.aborted)
+      await tellCluster(context, { clusterId, problem: error.message });
+    throw error;
+  }
 }
 
-async function tellCluster(
-  { client, terminal }: Context,
-  { id: backupId, clusterId }: BackupManifest,
-  outcome: Pick<RestoreRehearsal, 'tookMs' | 'problem'>,
-): Promise<void> {
-  await callOwn(client, BACKUP_CALLS, 'rehearsed', { backupId, clusterId, ...outcome }).catch(
-    ({ message }: Error) =>
-      terminal.error(`Warning: \`synod health\` will not show this rehearsal: ${message}\n`),
+/** Several clusters may share a target, so the newest of this cluster comes first. */
+async function choose(
+  { flags, terminal }: Context,
+  repository: BackupRepository,
+  clusterId: string | undefined,
+): Promise<BackupManifest> {
+  const isWanted = (backup: BackupSummary) => backup.clusterId === clusterId;
+  const own = flags.backup === '' && clusterId ? await newestBackup(repository, { isWanted }) : undefined;
+  const manifest = await backupToRestore(repository, own?.id ?? flags.backup, terminal);
+  warnOfGaps(terminal, manifest);
+  return manifest;
+}
+
+async function tellCluster({ client, terminal }: Context, outcome: RehearsalOutcome): Promise<void> {
+  await callOwn(client, BACKUP_CALLS, 'rehearsed', outcome).catch(({ message }: Error) =>
+    terminal.error(`Warning: \`synod health\` will not show this rehearsal: ${message}\n`),
   );
 }

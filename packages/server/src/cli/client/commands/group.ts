@@ -40,6 +40,13 @@ export const groupList = clientCommand({
         context.terminal.error(
           `Warning: ${printable(name)} ${isUp ? 'is a learner' : 'is down'}, so no group has moved there.\n`,
         );
+    // A member that has its groups may still fetch files, or build its database. A member without a verdict tells nothing.
+    const verdict = wait ? await askHealth(context.client).catch(() => undefined) : undefined;
+    const lack = verdict?.findings.find(({ severity }) => severity !== 'warning');
+    if (lack !== undefined)
+      context.terminal.error(
+        `Warning: ${printable(lack.problem)} \`synod health --wait\` waits for that too.\n`,
+      );
     return report(context, list, linesOf(context, list));
   },
 });

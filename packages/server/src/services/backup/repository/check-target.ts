@@ -73,7 +73,7 @@ export async function keptVersionsWarning(repository: BackupRepository): Promise
     if (!(manifest instanceof DamagedFile) && repository.keptFilesOf(manifest).length > 0) hit.push(id);
   }
   if (hit.length === 0) return undefined;
-  return `Somebody has deleted or overwritten files of ${counted(hit.length, 'backup')} in ${repository.target.address}, up to ${hit.at(-1)}. They can be restored only while the bucket keeps the earlier versions. Find out who did it, and replace the credentials. This warning ends when those backups are pruned`;
+  return `Somebody has deleted or overwritten files of ${counted(hit.length, 'backup')} in ${repository.target.address}, up to ${hit.at(-1)}. They can be restored only while the bucket keeps the earlier versions. Find out who did it, and replace the credentials. This warning lasts while the target has those backups: \`synod backup prune --backup ID\` removes one`;
 }
 
 /** @param turns sorted by pack, so that the cursor outlasts the removal of its pack */

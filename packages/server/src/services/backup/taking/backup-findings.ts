@@ -51,7 +51,7 @@ export function* practiceFindings(
 ): Generator<HealthFinding> {
   if (rehearsal?.problem !== undefined)
     yield warning(
-      `The last rehearsal, of backup ${rehearsal.backupId}, failed: ${rehearsal.problem}`,
+      `The last rehearsal failed: ${rehearsal.problem}`,
       'Remove the cause, and run `synod backup rehearse` again.',
     );
   if (isIsolated)

@@ -46,7 +46,6 @@ export interface TargetReport {
 /** Of `synod backup rehearse`. It has either a duration or a problem. */
 export interface RestoreRehearsal {
   readonly atMs: number;
-  readonly backupId: string;
   readonly tookMs?: number | undefined;
   readonly problem?: string | undefined;
 }

@@ -3,9 +3,11 @@ import { ownService } from '@synod/client/own-calls.ts';
 import type { BackupActions } from '../repository/backup-feed.ts';
 import type { RestoreRehearsal } from './backup-history.ts';
 
+export type RehearsalOutcome = Omit<RestoreRehearsal, 'atMs'> & { readonly clusterId: string };
+
 export interface MemberBackupActions extends BackupActions {
   history(input: object): Promise<object>;
-  rehearsed(input: Omit<RestoreRehearsal, 'atMs'> & { readonly clusterId: string }): Promise<object>;
+  rehearsed(input: RehearsalOutcome): Promise<object>;
   groups(input: object): Promise<{ readonly groups: readonly string[] }>;
 }
 

@@ -13,7 +13,7 @@ import { BackupHistory, eventOfBackup, lastVerified, lastWhole } from './backup-
 import type { BackupSchedule } from './backup-schedule.ts';
 import type { BackupSessions } from './backup-sessions.ts';
 import type { CaptureTerms } from './cluster-capture.ts';
-import { BACKUP_CALLS, type MemberBackupActions } from './declared-calls.ts';
+import { BACKUP_CALLS, type MemberBackupActions, type RehearsalOutcome } from './declared-calls.ts';
 import {
   HISTORY_EXCHANGE_MS,
   HISTORY_TEXT_LENGTH_MAX,
@@ -121,7 +121,7 @@ export class MemberBackups implements Protocol {
         await this.record(input as { summary: BackupSummary; target: string });
         return {};
       case 'rehearsed':
-        await this.recordRehearsal(input as Record<string, unknown>);
+        await this.recordRehearsal(input as RehearsalOutcome);
         return {};
       case 'history': {
         const { target, intervalMs } = this.host.config.backups.schedule ?? {};
@@ -158,13 +158,13 @@ export class MemberBackups implements Protocol {
     await this.history.add({ ...eventOfBackup(summary, target), isScheduled: false });
   }
 
-  private recordRehearsal({ clusterId, backupId, tookMs, problem }: Record<string, unknown>): Promise<void> {
+  private recordRehearsal({ clusterId, tookMs, problem }: RehearsalOutcome): Promise<void> {
     if (clusterId !== this.host.service.clusterId) throw new Error('the backup is of another cluster');
-    const textOf = (text: unknown) => String(text).slice(0, HISTORY_TEXT_LENGTH_MAX);
-    const outcome = Number.isSafeInteger(tookMs)
-      ? { tookMs: tookMs as number }
-      : { problem: textOf(problem) };
-    return this.history.addRehearsal({ backupId: textOf(backupId), ...outcome });
+    return this.history.addRehearsal(
+      Number.isSafeInteger(tookMs)
+        ? { tookMs }
+        : { problem: String(problem).slice(0, HISTORY_TEXT_LENGTH_MAX) },
+    );
   }
 
   private async load(): Promise<BackupSessions> {
