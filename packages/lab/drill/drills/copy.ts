@@ -87,13 +87,13 @@ export const COPY: Drill = {
     await sleep(WATCH_MS);
 
     const { passphrases, record } = MemberHome.open(on.dataDir)!;
-    const secrets = [...passphrases, record.setup.clients.sealedKey, record.setup.members.sealedKey].concat(
-      ofOriginal.flatMap(({ password, postgresPassword, accessKey }) => [
-        password,
-        postgresPassword!,
-        accessKey!.id,
-      ]),
-    );
+    const secrets = [
+      ...passphrases,
+      ...[record.setup.clients, record.setup.members].map(({ sealedKey }) => sealedKey),
+      ...ofOriginal.flatMap(({ password, postgresPassword }) => [password, postgresPassword!]),
+      // It stands beside the key's sealed secret. The id of the application's key is in its messages.
+      root.accessKey!.id,
+    ];
     await Promise.all(copies.map((machine) => machine.stop()));
     for (const { dataDir } of copies) assert.deepEqual(filesWith(dataDir, secrets), []);
     assert.match(filesWith(join(plan.directory, `disk-of-${on.name}`), secrets).join(), /state\.lmdb/);

@@ -13,6 +13,7 @@ import { read, submit } from '../../../host/service-calls.ts';
 import { lastingSecret } from '../../../services/access-keys/lasting-secret.ts';
 import { currentPassphrases } from '../../../services/access-keys/secret-seal.ts';
 import type { Supervisor } from '../roles/supervisor.ts';
+import { quoted } from '../server/server-directory.ts';
 import { BEYOND_MAX_CONNECTIONS } from '../server/server-process.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 import type { ProxiedSession } from './client-session.ts';
@@ -99,7 +100,7 @@ export class DeletedUsers {
       answered(await submit(service, setupModule, raise, MEMBER_CALLER));
       // ALTER ROLE would also take a password that somebody has set meanwhile.
       const changed = await connection.query(
-        `update pg_authid set rolpassword = null where oid = ${oid} and rolpassword = '${verifier}' returning oid`,
+        `update pg_authid set rolpassword = null where oid = ${oid} and rolpassword = E${quoted(verifier)} returning oid`,
       );
       if (changed.length === 0) return 'waiting';
       log.info('took the password from the PostgreSQL role of a deleted user', { user: role });
