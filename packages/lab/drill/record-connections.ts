@@ -7,6 +7,6 @@ const { connect } = Socket.prototype;
 
 // Node's diagnostics channel for sockets misses those of TLS.
 Socket.prototype.connect = function (this: Socket, ...args: Parameters<typeof connect>) {
-  this.on('connectionAttempt', (host, port) => appendFileSync(file, `${host}:${port}\n`));
+  this.on('connectionAttempt', (host, port) => port && appendFileSync(file, `${host}:${port}\n`));
   return connect.apply(this, args);
 } as typeof connect;
