@@ -13,6 +13,8 @@ export class RollingUpdate {
   /** What each pod's process has seen. */
   private readonly lookers = new Map<object, SetUpdate>();
   private readonly terminating = new Set<ManagedMachine>();
+  /** The release with which a pod got ready while the others did not serve the database either. It stays ready when they are mended. */
+  private readonly excused = new Map<ManagedMachine, Release>();
   private release!: Release;
 
   constructor(cluster: OperatedCluster, platform: SetPlatform) {
@@ -95,7 +97,10 @@ export class RollingUpdate {
     const isReady = serves && pod.settings!.turns.lost.length === 0;
     const sound = cluster.votersOf(undefined).filter((voter) => voter !== pod);
     const areOthersSound = sound.length > 1 && sound.every(({ release }) => release.fault === undefined);
-    require(!isReady || pod.release.fault === undefined || !areOthersSound, 'MC15', () =>
+    if (isReady && !areOthersSound) this.excused.set(pod, pod.release);
+    require(!isReady ||
+      pod.release.fault === undefined ||
+      this.excused.get(pod) === pod.release, 'MC15', () =>
       `m${pod.place} is ready, although its release has lost the database`);
     return isReady;
   }
