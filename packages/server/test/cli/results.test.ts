@@ -71,10 +71,11 @@ test('group list --wait waits for the leader of each group in use, and names a m
     members,
     groups: [LED, unused, { ...group, name: 'a' }],
   }));
-  const judge = [{ groups: [LED, { name: 'a' }] }];
+  const findings = [{ severity: 'degraded', problem: 'A blob lacks a copy.' }];
+  const judge = [{ groups: [LED, { name: 'a' }], findings }];
   assert.match(
     await runWith(groupList, { flags: { wait: true } }, { list, judge }),
-    /^Waiting: group a has no leader.*\nWarning: m2 is down.*\n$/,
+    /^Waiting: group a has no leader.*\nWarning: m2 is down.*\nWarning: A blob lacks a copy.*health --wait.*\n$/,
   );
 });
 

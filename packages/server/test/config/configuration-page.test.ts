@@ -49,6 +49,7 @@ test('lists the flags that etcd’s table lacks', () => {
       .sort(),
     [
       'namespace-port-offset',
+      'isolated',
       'zone',
       'witness',
       'listen-sqs-urls',

@@ -11,7 +11,7 @@ import { accepted } from './read.ts';
 const namesIn = (text: string): string[] => text.trim().split(/\s+/).sort();
 
 const SETTINGS = namesIn(`
-  certificate-lifetime certificate-hosts voters autopilot autopilot-dead-after workers encrypted-at-rest
+  certificate-lifetime certificate-hosts voters autopilot autopilot-dead-after workers encrypted-at-rest isolated
   backup-target backup-interval backup-keep backup-key-file backup-verify-period backup-warning-age
   dashboard-allow dashboard-hosts strict-reconfig-check auto-repair max-learners heartbeat-interval
   election-timeout initial-election-tick-advance pre-vote snapshot-count quota-backend-bytes min-free-bytes
