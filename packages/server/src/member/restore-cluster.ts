@@ -80,7 +80,7 @@ export async function restoreCluster(given: ClusterRestoration): Promise<Restore
   if (unknown !== undefined)
     throw new BackupProblem(`the backup has ${unknown.name}, which needs a newer Synod`);
   const notes: string[] = [];
-  const ofCopy = given.copy === undefined ? [] : [withoutSecrets(given.capabilities, given.copy)];
+  const ofCopy = given.copy === undefined ? [] : [await withoutSecrets(given.capabilities, given.copy)];
   const facts = await createDataDirectory(
     member,
     `the backup ${manifest.id}`,

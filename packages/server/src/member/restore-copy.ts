@@ -22,8 +22,12 @@ const DROPPED_TABLES = new Set(
 );
 
 /** For group 0 and the namespaces. Users keep their roles, and need new passwords. */
-export function withoutSecrets(capabilities: readonly Capability[], { sawSetup }: CopyOrder): RowRewrite {
-  const isToken = (user: string) => capabilities.some(({ managed }) => managed?.isToken?.(user));
+export async function withoutSecrets(
+  capabilities: readonly Capability[],
+  { sawSetup }: CopyOrder,
+): Promise<RowRewrite> {
+  const tests = await Promise.all(capabilities.map(({ managed }) => managed?.loadTokenTest?.()));
+  const isToken = (user: string) => tests.some((test) => test?.(user));
   return (store) => {
     const dropped = new Map<string, Uint8Array>();
     return {

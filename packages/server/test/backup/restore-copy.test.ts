@@ -11,10 +11,11 @@ import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import { withoutSecrets } from '../../src/member/restore-copy.ts';
 
 const SECRET = 'of-the-original!';
+const rewrite = await withoutSecrets(CAPABILITIES, { sawSetup() {} });
 
 function copied(table: number, key: Uint8Array, value: Uint8Array): Uint8Array | undefined {
   const rows: Uint8Array[] = [];
-  const filter = withoutSecrets(CAPABILITIES, { sawSetup() {} })({
+  const filter = rewrite({
     put: (_table, _key, kept) => void rows.push(kept),
   });
   filter.put(table, key, value);

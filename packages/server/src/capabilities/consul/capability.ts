@@ -1,7 +1,6 @@
 /** KV, sessions, services, health checks and DNS for clients of Consul. */
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import type { Capability } from '../../host/contract/capability.ts';
-import { ANONYMOUS, tokenOfUser } from './acl/token-users.ts';
 import type { ConsulSettings } from './consul.ts';
 import { CONSUL_FLAGS, configureConsul } from './flags.ts';
 
@@ -44,7 +43,7 @@ export const consul: Capability<ConsulSettings> = {
     isOnByDefault: true,
     objectToGrace: ({ http }) =>
       http?.allowsScriptChecks ? 'consul-script-checks lets applications run programs on it' : undefined,
-    isToken: (user) => (tokenOfUser(user) ?? ANONYMOUS) !== ANONYMOUS,
+    loadTokenTest: async () => (await import('./acl/token-users.ts')).isSecretToken,
     survey: async ({ synod }) =>
       counted((await synod('services')).match(/ healthy$/gm)?.length ?? 0, 'service'),
     variables: ({ addresses, authorityFile, user, secret, isViaAgent }) => ({

@@ -20,8 +20,8 @@ export interface ManagedSupport<Settings> {
   };
   /** Why an application's old credentials could reveal the new secrets of a member with these settings, if they could. */
   objectToGrace?(settings: Settings): string | undefined;
-  /** Whether this user is one of its tokens, which need no password. A copy of the cluster does not get them. */
-  isToken?(user: string): boolean;
+  /** The test says whether a user is one of its tokens, which need no password. A copy of the cluster does not get them. */
+  loadTokenTest?(): Promise<(user: string) => boolean>;
   /** What its clients read from their environment. */
   variables(credentials: ClientCredentials): Record<string, string>;
   /** For `synod backup rehearse`: reads from the copy as a client, and resolves to what it holds, such as `12 keys`. */

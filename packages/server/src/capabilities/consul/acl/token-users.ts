@@ -22,3 +22,7 @@ export function tokenOfUser(name: string): string | undefined {
   const accessor = name.slice(PREFIX.length);
   return name.startsWith(PREFIX) && isUuid(accessor) ? accessor : undefined;
 }
+
+export function isSecretToken(user: string): boolean {
+  return (tokenOfUser(user) ?? ANONYMOUS) !== ANONYMOUS;
+}
