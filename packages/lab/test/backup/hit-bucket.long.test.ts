@@ -113,7 +113,7 @@ async function survivesHarm(t: TestContext, { at, harms, synod }: Bucket): Promi
         assert.equal(later.id, next.id);
         assert.match(
           later.stderr,
-          /^(Warning: .* overwritten older backups.*\n)?$/,
+          /^(Warning: .*\/backups\/.*\nWarning: .* overwritten older backups.*\n)?$/,
           'it needs no kept version',
         );
         assert.deepEqual(await ids(), [first.id, id, next.id]);
@@ -158,6 +158,44 @@ async function tellsPruningFromHarm(t: TestContext, bucket: Bucket): Promise<voi
     assert.equal((await synod(`backup prune ${place} --keep 2`)).stderr, '');
     assert.ok(!proxy.requests.includes(`GET /safe/${log}`));
   });
+
+  await t.test('B10 a deleted backup of an earlier release is named, with the way to it', async () => {
+    const source = at('source');
+    const [first, second] = [await source.create(), await source.create()];
+    // As an earlier release writes them: the witnesses are empty, and come last.
+    const copy = (name: string, body: Buffer | string) =>
+      bucket.put(name.replace('source', '/doubtful'), body);
+    for (const name of await source.files(/(?<!\.done)$/))
+      await copy(name, (await bucket.s3.ok(`GET /safe/${name}`)).bytes);
+    for (const name of await source.files(/\.done$/)) await copy(name, '');
+    const writtenMs = Date.now();
+    await until('the store’s clock shows the next second', () => Date.now() > writtenMs + 1000);
+    const { restore, files } = at('doubtful');
+    for (const [pattern, id] of [
+      [new RegExp(second.id), first.id],
+      [/./, undefined],
+    ] as const) {
+      for (const name of await files(pattern)) await harms.deleted(name);
+      const restored = await restore();
+      assert.equal(restored.id, id);
+      const [, past] = /give the target as 's3:\/\/safe\/(.*)'/.exec(restored.stderr)!;
+      assert.deepEqual(await at(past!).restore(), { code: 0, stderr: '', id: second.id });
+    }
+  });
+
+  await t.test(
+    'a backup lists the versions of a folder once, and again after it has pruned there',
+    async () => {
+      const { create } = at('listed');
+      await create();
+      proxy.requests.length = 0;
+      await create(' --keep 1');
+      const folders = proxy.requests.flatMap((line) =>
+        line.includes('versions=') ? /listed%2F(\w+)/.exec(line)![1] : [],
+      );
+      assert.deepEqual(folders.sort(), ['backups', 'backups', 'logs', 'packs']);
+    },
+  );
 
   for (const denied of [/versions=/, /versionId=/])
     await t.test(`credentials that lack ${denied} work, and hear what they do not see`, async (t) => {

@@ -9,6 +9,7 @@ import { callService } from '../../terminal/commands/own-commands.ts';
 import { BackupProblem } from '../backup/backup-problem.ts';
 import { givenPassphrases, leadsToOwnStore, openRepository } from '../backup/repository/open-repository.ts';
 import type { BackupRepository } from '../backup/repository/repository.ts';
+import { BackupSeal } from '../backup/repository/seal.ts';
 import { BACKUP_CALLS } from '../backup/taking/declared-calls.ts';
 import { openTarget } from '../backup/targets/open-target.ts';
 import type { TargetVariables } from '../backup/targets/s3-access.ts';
@@ -82,12 +83,10 @@ export class ClusterBackups {
     );
   }
 
-  /** The given one, or else those of the members that this machine has. The schedule's comes first. */
-  keyFiles(): string[] {
-    const given = this.context.flags['backup-key-file'];
-    if (given !== '') return [given];
-    const named = new Set(this.places.flatMap(({ keyFiles }) => keyFiles));
-    return [...named].filter((file) => passphrasesOrNone(file).length > 0);
+  /** Empty: no file has a key of this name, as for a backup without a key. */
+  keyFileWith(keyName: string | undefined): string {
+    const fits = (passphrase: string) => new BackupSeal(passphrase).keyName === keyName;
+    return this.keyFiles().find((file) => passphrasesOrNone(file).some(fits)) ?? '';
   }
 
   /** The environment in which this target opens. @throws BackupProblem */
@@ -99,10 +98,16 @@ export class ClusterBackups {
   get floorBytes(): number {
     return Math.max(0, ...this.places.map(({ floorBytes = 0 }) => floorBytes));
   }
+
+  /** The given one, or else those of the members. The schedule's comes first. */
+  private keyFiles(): string[] {
+    const given = this.context.flags['backup-key-file'];
+    return given === '' ? [...new Set(this.places.flatMap(({ keyFiles }) => keyFiles))] : [given];
+  }
 }
 
 function passphrasesOrNone(text: string): string[] {
-  const sources = { readFile: readFileSync, workingDirectory: '/' };
+  const sources = { readFile: readFileSync, workingDirectory: process.cwd() };
   return orNone(() => passphrasesIn({ text, origin: '' }, sources)) ?? [];
 }
 

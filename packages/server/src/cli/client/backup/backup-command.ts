@@ -108,16 +108,15 @@ export async function backupToRestore(
     throw new BackupProblem(
       `the newest backup lacks ${gaps.join('; ')}. Choose it with --backup ${id}, or an older one from \`synod backup list\``,
     );
-  const { files } = repository;
-  const { onFirstUse } = files;
-  files.onFirstUse = undefined;
   // The other backups are read only for these warnings, so their faults stop nothing.
-  const { backups = [] } = { ...(await listBackups(repository).catch(() => undefined)) };
-  files.onFirstUse = onFirstUse;
-  if (files.used.size > 0 && !files.used.has(manifestPath(id)))
+  const backups = (await listBackups(repository).catch(() => undefined))?.backups ?? [];
+  const { used } = repository.files;
+  if (used.size > 0 && !used.has(manifestPath(id)))
     terminal.error(
       'Warning: somebody has deleted or overwritten older backups, and the newest may be from after that. `synod backup list` shows them.\n',
     );
+  const doubt = repository.doubtfulNote(id);
+  if (doubt !== undefined) terminal.error(`Warning: this may not be the newest backup. ${doubt}.\n`);
   if (backups.some((other) => other.clusterId !== clusterId))
     terminal.error(`Warning: the target has backups of several clusters. The newest is of ${clusterId}.\n`);
   return manifest;

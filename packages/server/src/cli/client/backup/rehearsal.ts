@@ -2,6 +2,7 @@
 
 import { type ChildProcess, execFile } from 'node:child_process';
 import { randomInt } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
@@ -18,7 +19,6 @@ import { PORT_COUNT } from '../../../member/managed/limits.ts';
 import { homeFiles, MemberHome } from '../../../member/managed/member-home.ts';
 import { tryAddresses } from '../../../member/take-places.ts';
 import type { BackupManifest } from '../../../services/backup/repository/manifest.ts';
-import { KEPT_WARNING } from '../../../services/backup/repository/open-repository.ts';
 import { NAMESPACES, type NamespaceFacts } from '../../../services/namespaces/namespace-backup.ts';
 import { badArguments } from '../../../terminal/commands/command-failure.ts';
 import { EXIT_USAGE } from '../../../terminal/process/exit-codes.ts';
@@ -71,8 +71,6 @@ class Copy {
   private readonly member: ChildProcess;
   private readonly closed: Promise<void>;
   private readonly ending = new AbortController();
-  private isUnpacked = false;
-  private needsKeptVersions = false;
   private isReady = false;
   private lastWords = '';
 
@@ -102,8 +100,6 @@ class Copy {
     this.member.stdout?.on('data', () => (this.isReady = true));
     createInterface({ input: this.member.stderr! }).on('line', (line) => {
       this.lastWords = line;
-      this.needsKeptVersions ||= line.startsWith(KEPT_WARNING);
-      this.isUnpacked ||= line.startsWith('Restored backup');
       if (/^\d+ %$/.test(line)) order.progress(`restores the backup: ${line}`);
     });
     this.closed = new Promise((resolve) => this.member.once('close', () => resolve(this.ending.abort())));
@@ -113,7 +109,7 @@ class Copy {
     const { progress } = this.order;
     const startMs = performance.now();
     progress('restores the backup');
-    await this.until(() => this.isUnpacked);
+    await this.until(() => existsSync(homeFiles(this.directory).record));
     const patienceMs = PATIENCE.leastMs + PATIENCE.timesUnpacking * (performance.now() - startMs);
     progress('starts the copy');
     if (!(await this.until(() => this.isReady, patienceMs)))
@@ -131,10 +127,6 @@ class Copy {
     }
     const { namespaces } = JSON.parse(await reader.synod('namespace', 'list', '-w', 'json'));
     if (namespaces.length > 0) found[NAMESPACES] = counted(namespaces.length, 'namespace');
-    if (this.needsKeptVersions)
-      throw new Error(
-        'somebody has deleted or overwritten its files. It can be restored, but only while the bucket keeps their versions. `synod backup verify` names the files',
-      );
     return { tookMs, found };
   }
 

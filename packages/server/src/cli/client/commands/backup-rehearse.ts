@@ -1,11 +1,13 @@
 /** `synod backup rehearse`: proves that a backup can be restored, and tells the cluster. */
 
+import { statSync } from 'node:fs';
 import { callOwn } from '@synod/client/own-calls.ts';
 import { durationText } from '@synod/dashboard/text/quantities.ts';
 import { sizeText } from '../../../base/values/sizes.ts';
 import { BackupProblem } from '../../../services/backup/backup-problem.ts';
 import type { BackupManifest, BackupSummary } from '../../../services/backup/repository/manifest.ts';
 import type { BackupRepository } from '../../../services/backup/repository/repository.ts';
+import { verifyBackup } from '../../../services/backup/repository/verify-backup.ts';
 import { BACKUP_CALLS, type RehearsalOutcome } from '../../../services/backup/taking/declared-calls.ts';
 import { ClusterBackups, SOURCE_FLAGS } from '../../../services/undo/cluster-backups.ts';
 import { UNDO_CALLS } from '../../../services/undo/serve-undo.ts';
@@ -40,6 +42,8 @@ async function run(context: Context): Promise<number> {
   checkFormat(context);
   const words = context.words.slice(0, context.wordsBeforeDashes);
   const from = firstWord({ ...context, words }, 'at most one target', { min: 0 });
+  if (statSync(flags['backup-key-file'], { throwIfNoEntry: false })?.isFIFO())
+    throw badArguments('the copy reads --backup-key-file again, so it cannot be a pipe. Give a file');
   const withTarget = { ...context, flags: { ...flags, from } };
   // A target may be rehearsed on a machine that knows no cluster.
   const asks = from === '' || context.isGiven('endpoints');
@@ -53,13 +57,15 @@ async function run(context: Context): Promise<number> {
     ? await callService(context, UNDO_CALLS, 'identify', { of: '' })
     : { clusterId: undefined };
   try {
-    const manifest = await choose(context, await backups.open(address), clusterId);
+    const repository = await backups.open(address);
+    const manifest = await choose(context, repository, clusterId);
     const { id: backupId, bytes } = manifest;
     clusterId = manifest.clusterId;
+    const { keyName } = (await repository.listLabels()).find(({ id }) => id === backupId) ?? {};
     const { tookMs, found } = await rehearse({
       manifest,
       flags: [
-        ...[`--restore=${address}`, `--backup=${backupId}`, `--cluster-key=${backups.keyFiles()[0] ?? ''}`],
+        ...[`--restore=${address}`, `--backup=${backupId}`, `--cluster-key=${backups.keyFileWith(keyName)}`],
         ...context.words.slice(words.length),
       ],
       floorBytes: backups.floorBytes,
@@ -72,6 +78,10 @@ async function run(context: Context): Promise<number> {
         : new BackupProblem(`backup ${backupId}: ${error.message}`);
     });
     terminal.progress('');
+    if (await needsKeptVersions(repository, manifest))
+      throw new BackupProblem(
+        `backup ${backupId}: somebody has deleted or overwritten its files. It can be restored, but only while the bucket keeps their versions. \`synod backup verify\` names the files`,
+      );
     await tellCluster(context, { clusterId, tookMs });
     return report(context, { backupId, bytes, tookMs, found }, [
       `Backup ${backupId} (${sizeText(bytes)}) was restored and healthy in ${durationText(tookMs / 1000)}. The copy is removed. It had:`,
@@ -95,6 +105,14 @@ async function choose(
   const manifest = await backupToRestore(repository, own?.id ?? flags.backup, terminal);
   warnOfGaps(terminal, manifest);
   return manifest;
+}
+
+/** Reads only the packs that have kept versions. A repeated upload leaves such a version too. */
+async function needsKeptVersions(repository: BackupRepository, manifest: BackupManifest): Promise<boolean> {
+  const sizes = await repository.packSizes();
+  const packs = new Set(Object.keys(manifest.packs).filter((pack) => repository.keptPacks.has(pack)));
+  if (packs.size > 0) await verifyBackup(repository, manifest.id, () => {}, { packs, sizes });
+  return repository.keptFilesOf(manifest).length > 0;
 }
 
 async function tellCluster({ client, terminal }: Context, outcome: RehearsalOutcome): Promise<void> {

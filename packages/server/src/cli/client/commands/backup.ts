@@ -60,6 +60,8 @@ export const backupList = clientCommand({
         columns(context, titles, rows),
       );
       warnOfOtherKeys(context.terminal, 'Warning', locked);
+      const doubt = repository.doubtfulNote();
+      if (doubt !== undefined) context.terminal.error(`${doubt}.\n`);
       for (const { message } of damaged) context.terminal.error(`Error: ${message}\n`);
       return damaged.length === 0 ? EXIT_OK : EXIT_FAILED;
     }),

@@ -22,6 +22,13 @@ export interface BackupLabel {
   readonly needsNote?: boolean;
 }
 
+/** A deleted backup from before `NOTES_VERSION`. Nothing shows whether a pruning has deleted it. */
+export interface DoubtfulBackup {
+  readonly id: string;
+  /** By the target's clock. */
+  readonly wholeAtMs: number;
+}
+
 export function labelPath({ id, number, keyName }: BackupLabel): string {
   return `backups/${id}.label1-${number}-${keyName}`;
 }
@@ -63,4 +70,11 @@ export function labelsOf(
     .map((label) => ({ label, place: placeOf(label) }))
     .sort((one, other) => one.place - other.place || 0)
     .map(({ label }) => label);
+}
+
+export function newestDoubtful({ hidden, firstVersion }: FolderNames): DoubtfulBackup | undefined {
+  const ids = hidden.filter((name) => BACKUP_ID.test(name) && firstVersion(name + WITNESS)?.bytes === 0);
+  const id = ids.sort().at(-1);
+  // The witness is written last.
+  return id === undefined ? undefined : { id, wholeAtMs: firstVersion(id + WITNESS)!.modifiedMs };
 }

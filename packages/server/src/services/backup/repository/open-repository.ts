@@ -41,15 +41,13 @@ export async function openRepository(
   return repository;
 }
 
-export const KEPT_WARNING = 'Warning: somebody has deleted or overwritten';
-
 export function tellOfKeptVersions(
   { files, target }: BackupRepository,
   terminal: Pick<Terminal, 'error'>,
 ): void {
   files.onFirstUse = (path) =>
     terminal.error(
-      `${KEPT_WARNING} ${addressOf(target, path)}. Synod reads the versions that the bucket has kept of such files.\n`,
+      `Warning: somebody has deleted or overwritten ${addressOf(target, path)}. Synod reads the versions that the bucket has kept of such files.\n`,
     );
 }
 

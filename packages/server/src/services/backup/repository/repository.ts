@@ -3,7 +3,15 @@ import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 import { awaitedLater } from '../../../base/runtime/awaited-later.ts';
 import { BackupProblem, NO_VERSION_LISTING, TargetRefusal } from '../backup-problem.ts';
 import type { BackupTarget, FileVersion } from '../targets/backup-target.ts';
-import { type BackupLabel, labelPath, labelsOf, WITNESS, witnessOf } from './backup-labels.ts';
+import {
+  type BackupLabel,
+  type DoubtfulBackup,
+  labelPath,
+  labelsOf,
+  newestDoubtful,
+  WITNESS,
+  witnessOf,
+} from './backup-labels.ts';
 import { KeptFiles } from './kept-files.ts';
 import { OPENED_BYTES, PACK_BYTES } from './limits.ts';
 import {
@@ -56,11 +64,13 @@ export class LaterBackup extends DamagedFile {
 }
 
 export class EmptyTarget extends BackupProblem {
-  constructor({ target, files }: BackupRepository) {
+  constructor(repository: BackupRepository) {
+    const { target, files } = repository;
     const remedy = files.isBlind
-      ? `. The bucket may have kept deleted ones, but ${NO_VERSION_LISTING}`
-      : `. To read the bucket as it was before a pruning or a deletion, add ?at=TIME to its address`;
-    super(`${target.address} has no backups${target.hasVersions?.() ? remedy : ''}`);
+      ? `The bucket may have kept deleted ones, but ${NO_VERSION_LISTING}`
+      : (repository.doubtfulNote() ??
+        'To read the bucket as it was before a pruning or a deletion, add ?at=TIME to its address');
+    super(`${target.address} has no backups${target.hasVersions?.() ? `. ${remedy}` : ''}`);
   }
 }
 
@@ -79,6 +89,7 @@ export class BackupRepository {
   private readonly keyCheck: string | null;
   /** As they were listed last. */
   private labels: readonly BackupLabel[] = [];
+  private doubtful: DoubtfulBackup | undefined;
 
   private constructor(target: BackupTarget, seals: BackupSeal[], keyCheck: string | null) {
     this.target = target;
@@ -255,9 +266,9 @@ export class BackupRepository {
 
   /** Of the current versions, by name. */
   async packSizes(): Promise<Map<string, number>> {
-    const packs = await this.target.list('packs');
-    this.keptPacks = await this.files.list('packs');
-    return new Map(packs.map(({ name, bytes }) => [name, bytes]));
+    const { current, kept } = await this.files.list('packs');
+    this.keptPacks = kept;
+    return new Map([...current].map(([name, { bytes }]) => [name, bytes]));
   }
 
   /** The packs of a backup that are missing or have another size, and have no kept version. Reads none of them. */
@@ -305,8 +316,18 @@ export class BackupRepository {
 
   /** Oldest first. */
   async listLabels(): Promise<readonly BackupLabel[]> {
-    this.labels = labelsOf(await this.files.names('backups'), keyNameOf(this.keyCheck));
+    const names = await this.files.names('backups');
+    this.labels = labelsOf(names, keyNameOf(this.keyCheck));
+    this.doubtful = newestDoubtful(names);
     return this.labels;
+  }
+
+  /** Says how to read the newest backup that may have been deleted or pruned, if it is newer than this one. */
+  doubtfulNote(thanId = ''): string | undefined {
+    const { doubtful, target } = this;
+    if (doubtful === undefined || doubtful.id < thanId) return undefined;
+    const past = `${target.address.replace(/\?at=.*/, '')}?at=${new Date(doubtful.wholeAtMs).toISOString()}`;
+    return `The bucket has kept the backup ${doubtful.id}, which somebody has deleted or an earlier release has pruned. To read it and those before it, give the target as '${past}'`;
   }
 
   private sealNamed(name: string): BackupSeal | undefined {
