@@ -41,6 +41,16 @@ test('a statement is cut where a password could begin', () => {
       "insert into people (name, password) values ('a', 's3cret')",
       'insert into people (name, password) values (***',
     ],
+    [
+      "insert into people (password, name) values ('s3cret', 'a')",
+      'insert into people (password, name) values (***',
+    ],
+    [
+      "select 1 from people where hash = crypt('s3cret', hash)",
+      'select 1 from people where hash = crypt(***',
+    ],
+    ["select set_password('s3cret')", 'select set_password(***'],
+    [`select f('{"password": "s3cret"}')`, 'select f(***'],
   ])
     for (const label of ['STATEMENT:  ', 'LOG:  duration: 9.1 ms  statement: '])
       assert.equal(logged(label + statement).join('\n'), label + shown);
@@ -83,6 +93,11 @@ test('other reports stay whole, also next to one with a password', () => {
     'FATAL:  password authentication failed for user "shop"',
     'ERROR:  column "pasword" does not exist',
     'STATEMENT:  select pasword from people where password=$1 and a in ($2,$3)',
+    `LOG:  statement: select "people"."password", "name" from people where mail = 'ann@shop'`,
+    "LOG:  statement: select password from people where mail = 'ann@shop'",
+    'ERROR:  duplicate key value violates unique constraint "people_mail"',
+    'DETAIL:  Key (mail)=(ann@shop) already exists.',
+    "STATEMENT:  insert into people (mail, password_hash) values ('ann@shop', $1)",
     'ERROR:  role "shop" already exists',
   ];
   assert.deepEqual(logged(...others, "STATEMENT:  create role shop password 'x'").slice(0, -1), others);

@@ -1,7 +1,11 @@
 /** Hides passwords in PostgreSQL's log. A statement that has one may be malformed, so it is not parsed, but cut where a password could begin. */
 
 const MANAGES_LOGINS = /\b(create|alter)\s+(role|user|group|subscription|server)\b/i;
-const NAMES_PASSWORD = /passw(or)?d(?! authentication)|:\/\/[^\s:/]{0,256}:(?!\d+\/)\S{0,256}@/i;
+/** As in `password = 'a'`, `"password": "a"` or `set_password('a')`. A column that is only selected, or `password_hash`, gives none. */
+const GIVES_PASSWORD = /passw(or)?d(?!\w| authentication|[")]*(,|\s+(as|from)\b))|\bcrypt\s*\(/i;
+const IN_URL = /:\/\/[^\s:/]{0,256}:(?!\d+\/)\S{0,256}@/;
+const WRITES_ROWS = /\b(insert\s+into|update\s|copy\s)/i;
+const NAMES_PASSWORD = /passw(or)?d\b(?! authentication)/i;
 /** The beginning of a string, of a dollar quote, of a row's values, or of a password in a connection string. */
 const VALUE = /(?:\b(?:E|U&))?'|\$(?:[^\s\d$][^\s$]*)?\$|(?<=row contains |\)=)\(|(?<=password=)(?!\$\d)/i;
 /** In a statement about logins, the password may lack its quotes by mistake. */
@@ -16,11 +20,16 @@ export const HIDDEN = '***';
  * @returns the same array, unless the report may have a password
  */
 export function withoutSqlPasswords(parts: readonly string[]): readonly string[] {
-  if (!parts.some((part) => MANAGES_LOGINS.test(part) || NAMES_PASSWORD.test(part))) return parts;
+  if (!parts.some(mayHavePassword)) return parts;
   return parts.map((part) => {
     const text = cutAt(VALUE, part.replace(ECHO, `$1"${HIDDEN}"`));
     return MANAGES_LOGINS.test(text) ? cutAt(AFTER_KEYWORD, text) : text;
   });
+}
+
+function mayHavePassword(text: string): boolean {
+  if ([MANAGES_LOGINS, GIVES_PASSWORD, IN_URL].some((pattern) => pattern.test(text))) return true;
+  return NAMES_PASSWORD.test(text) && WRITES_ROWS.test(text);
 }
 
 function cutAt(pattern: RegExp, text: string): string {
