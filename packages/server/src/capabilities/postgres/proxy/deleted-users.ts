@@ -28,7 +28,7 @@ type RoleRow = [oid: string, role: string, verifier: string];
 export class DeletedUsers {
   private readonly host: BasicHost;
   private readonly sessions: Iterable<ProxiedSession>;
-  /** By role: a verifier that follows from no credentials file. Finding that out takes some 20 ms. */
+  /** By role: a verifier that follows from no credentials file. Each password that is tried takes some 2 ms. */
   private readonly chosen = new Map<string, string>();
   /** What the last complete round began with. */
   private seen = '';
@@ -70,7 +70,8 @@ export class DeletedUsers {
         ),
       );
       const ends = new Map<string, LoginEnd>();
-      for (const row of orphans) ends.set(row[1], await this.endOne(supervisor, connection, row));
+      for (const row of orphans)
+        ends.set(row[1], await this.endOne(supervisor, connection, row, only !== undefined));
       return ends;
     };
     const { server } = present(standby, 'only a ready member has a round');
@@ -81,6 +82,7 @@ export class DeletedUsers {
     { primary }: Supervisor,
     connection: SqlConnection,
     [oid, role, verifier]: RoleRow,
+    isAskedFor: boolean,
   ): Promise<LoginEnd> {
     const { service, log } = this.host;
     const stored = answered(
@@ -88,7 +90,7 @@ export class DeletedUsers {
     );
     if (verifier === '' && stored === 0) return 'none';
     if (verifier !== '') {
-      const found = await this.generationOf(role, verifier, stored);
+      const found = await this.generationOf(role, verifier, stored, isAskedFor);
       if (found === undefined) return 'chosen';
       if (primary === undefined) return 'waiting';
       // The user may have been added during a long round.
@@ -114,10 +116,17 @@ export class DeletedUsers {
   }
 
   /** Undefined: no credentials file of this user has the password. */
-  private async generationOf(user: string, verifier: string, stored: number): Promise<number | undefined> {
-    if (this.chosen.get(user) === verifier) return undefined;
+  private async generationOf(
+    user: string,
+    verifier: string,
+    stored: number,
+    isAskedFor: boolean,
+  ): Promise<number | undefined> {
+    if (!isAskedFor && this.chosen.get(user) === verifier) return undefined;
+    // These would make the round over all roles ten times as long, at every start.
+    const unstored = isAskedFor ? LOW_GENERATIONS : [];
     const passphrases = currentPassphrases(this.host.config.accessKeyPassphrases);
-    for (const generation of new Set([stored, Math.max(0, stored - 1), ...LOW_GENERATIONS])) {
+    for (const generation of new Set([stored, Math.max(0, stored - 1), ...unstored])) {
       const account = { capability: 'postgres', user, generation };
       const passwords = passphrases.map((passphrase) => lastingSecret(passphrase, account));
       if ((await passwordOf(verifier, passwords)) !== undefined) return generation;
