@@ -26,6 +26,10 @@ export function releaseOfVersion(clusterVersion: number): string {
   return `0.${clusterVersion}`;
 }
 
+export function versionOfRelease(release: string): number {
+  return Number(release.split('.')[1]);
+}
+
 export function releaseSentences({ members = [], upgrade }: HealthVerdict): string[] {
   return [
     ...[...Map.groupBy(members, ({ release }) => release)].flatMap(([release, running]) =>

@@ -4,9 +4,14 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { versionOfRelease } from '@synod/dashboard/glance/upgrade.ts';
 import type { HealthFinding, HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
+import { releaseVersion } from '../../src/base/release/release-version.ts';
+import { ReleaseSwitch } from '../../src/cli/upgrade/release-switch.ts';
 import { SystemdUnit } from '../../src/cli/upgrade/systemd-unit.ts';
-import { lossOf } from '../../src/cli/upgrade/upgraded-member.ts';
+import { stateSentences } from '../../src/cli/upgrade/trial-commands.ts';
+import { lossOf, type UpgradedMember } from '../../src/cli/upgrade/upgraded-member.ts';
+import { run } from './synod-process.ts';
 
 const NEW = ['/usr/bin/node', '/opt/100% new$/synod.js'];
 const NEW_TEXT = '/usr/bin/node "/opt/100%% new$$/synod.js"';
@@ -60,6 +65,59 @@ test('a unit that runs something else is refused', onLinux, (t) => {
     const directory = directoryWith(t, { 'synod.service': `ExecStart=${line}\n` });
     assert.throws(() => SystemdUnit.open(directory, 'synod.service'), /runs neither Node nor synod/);
   }
+});
+
+/** Its unit runs the given release, and has a note of 0.8. Its `systemctl` refuses every change. */
+function runningUnit(t: TestContext, name: string, release: string): string {
+  const directory = directoryWith(t, {
+    'now.js': `console.log('{"synod":"${release}"}')`,
+    'former.js': `console.log('{"synod":"0.8.0"}')`,
+    systemctl: '#!/bin/sh\n[ "$1" = show ] && echo SubState=running\n',
+  });
+  const program = (file: string) => `${process.execPath} ${join(directory, file)}`;
+  writeFileSync(
+    join(directory, name),
+    `# \`synod upgrade rollback\` goes to: ${program('former.js')}\nExecStart=${program('now.js')} join\n`,
+  );
+  return directory;
+}
+
+test('a rollback follows the note only where the upgrade has come', onLinux, async (t) => {
+  const rollback = (release: string) =>
+    run(t, ['upgrade', 'rollback', `--unit-dir=${runningUnit(t, 'synod-agent.service', release)}`]);
+  const { code, stdout } = await rollback('0.9.0');
+  assert.match(`${code} ${stdout}`, /^0 The agent runs release 0.9.0 already.*restart synod-agent.service/);
+  assert.match((await rollback(releaseVersion())).stderr, /^Restarting .* with release 0.8.0/);
+});
+
+test('an observer restarts if its program was replaced after its start', onLinux, async (t) => {
+  const unit = SystemdUnit.open(runningUnit(t, 'synod.service', '0.13.0'), 'synod.service')!;
+  const apply = (version: number) => {
+    const verdict = async () => ({ members: [], findings: [], groups: [] });
+    const turn = { takeTurn: async () => {}, endTurn: async () => {} };
+    const member = {
+      name: 'o1',
+      firstVerdict: verdict,
+      verdict,
+      observerVersion: async () => version,
+      ...turn,
+    };
+    const parts = { unit, patienceMs: 0, isForced: false, tell: () => {} };
+    return new ReleaseSwitch({ ...parts, member: member as unknown as UpgradedMember }).to(
+      unit.program,
+      undefined,
+    );
+  };
+  assert.match(await apply(13), /^o1 runs release 0.13.0 already/);
+  await assert.rejects(apply(12), /systemctl daemon-reload failed/);
+});
+
+test('`finish` and `status` say that no member runs the release of the command', () => {
+  const said = (clusterVersion: number) =>
+    stateSentences({ upgrade: { clusterVersion, hasWayBack: false } } as HealthVerdict).join(' ');
+  const own = versionOfRelease(releaseVersion());
+  assert.match(said(own - 1), /No member runs release/);
+  assert.doesNotMatch(said(own), /No member runs release/);
 });
 
 test('a member has lost what it served before, and nothing that it lacked before', () => {

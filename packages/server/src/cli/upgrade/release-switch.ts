@@ -1,7 +1,7 @@
 /** Takes one unit to another release, or leaves it on the one that it had. */
 import { CallFailure } from '@synod/client/call-failure.ts';
 import { mayPass } from '@synod/client/patience.ts';
-import { releaseOfVersion } from '@synod/dashboard/glance/upgrade.ts';
+import { releaseOfVersion, versionOfRelease } from '@synod/dashboard/glance/upgrade.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { durationText } from '@synod/dashboard/text/quantities.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
@@ -56,10 +56,8 @@ export class ReleaseSwitch {
     // A member that does not run needs no turn, and its cluster may have no majority.
     const first =
       isReady && !isForced ? await this.persistently(() => member?.firstVerdict()) : await this.look();
-    if (isReady && !isChange && this.whyNotOn(release, first) === undefined) {
-      const trouble = first && lossOf(this.title, undefined, first);
-      return `${this.title} runs release ${release} already.${trouble ? ` But \`synod health\` says: ${trouble}` : ''}`;
-    }
+    const done = isReady && !isChange ? await this.alreadyOn(release, first) : undefined;
+    if (done !== undefined) return done;
     this.refuseIfClosed(release, first);
     try {
       const before = isReady && !isForced ? await this.takeTurn() : first;
@@ -79,6 +77,24 @@ export class ReleaseSwitch {
     }
   }
 
+  /**
+   * Resolves to a sentence on the result, or to undefined if the process is of another release than the unit's program. That happens
+   * when the files or a link were replaced after its start.
+   */
+  private async alreadyOn(release: string, verdict: HealthVerdict | undefined): Promise<string | undefined> {
+    const { unit, member } = this.parts;
+    if (this.whyNotOn(release, verdict) !== undefined) return undefined;
+    // An observer reports only its cluster version, and an agent nothing.
+    const isReported = verdict !== undefined && releaseIn(verdict, this.title) !== undefined;
+    const version = isReported ? undefined : await this.persistently(() => member?.observerVersion());
+    if (version !== undefined && version !== versionOfRelease(release)) return undefined;
+    const doubt = isReported
+      ? ''
+      : ` If its files were replaced after its start, run \`systemctl restart ${unit.name}\`.`;
+    const trouble = verdict && lossOf(this.title, undefined, verdict);
+    return `${this.title} runs release ${release} already.${doubt}${trouble ? ` But \`synod health\` says: ${trouble}` : ''}`;
+  }
+
   /** Resolves to a sentence on the result. */
   private async switchBack(back: Program, before: HealthVerdict | undefined): Promise<string> {
     try {
@@ -95,7 +111,7 @@ export class ReleaseSwitch {
 
   private refuseIfClosed(release: string, verdict: HealthVerdict | undefined): void {
     const clusterVersion = verdict?.upgrade?.clusterVersion ?? 0;
-    if (Number(release.split('.')[1]) < clusterVersion)
+    if (versionOfRelease(release) < clusterVersion)
       throw new CommandFailure(
         EXIT_FAILED,
         `there is no way back to release ${release}. The cluster version has risen to ${clusterVersion}, so the data needs release ${releaseOfVersion(clusterVersion)} or later. To go back, restore a backup from before the rise with --backup ID. \`synod backup list\` shows which release each one needs`,

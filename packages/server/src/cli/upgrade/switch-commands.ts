@@ -69,9 +69,11 @@ async function rollbackTarget(unit: SystemdUnit, to: string): Promise<Program> {
   if (to !== '' && !existsSync(to)) throw badArguments(`--to ${to} does not exist`);
   if (to !== '')
     return [...(unit.program.length > 1 ? unit.program.slice(0, -1) : [process.execPath]), realpathSync(to)];
+  // A release that does not run is a reason to go back.
+  const release = await releaseOfProgram(unit.program).catch(() => releaseVersion());
+  // The upgrade has not reached this machine. A note is from the upgrade before.
+  if (release.localeCompare(releaseVersion(), 'en', { numeric: true }) < 0) return unit.program;
   if (unit.former !== undefined) return unit.former;
-  // The upgrade has not reached this machine.
-  if ((await releaseOfProgram(unit.program)) !== releaseVersion()) return unit.program;
   throw new CommandFailure(
     EXIT_FAILED,
     `${unit.name} has no note of an earlier release. Install that release, and name its \`synod\` with --to`,

@@ -4,6 +4,7 @@ import {
   awaitedText,
   releaseOfVersion,
   releaseSentences,
+  versionOfRelease,
   wayBackSentences,
 } from '@synod/dashboard/glance/upgrade.ts';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
@@ -82,11 +83,12 @@ function askUpgrade(client: EtcdClient): Promise<HealthVerdict> {
   return needHealth(client, [], (verdict) => seesLeader(verdict) && verdict?.upgrade !== undefined);
 }
 
-function stateSentences({ upgrade }: HealthVerdict): string[] {
+export function stateSentences({ upgrade }: HealthVerdict): string[] {
   if (upgrade === undefined) return [`${NOT_BEGUN}.`];
   if (upgrade.hasWayBack) return wayBackSentences(upgrade);
   const { clusterVersion } = upgrade;
   return [
     `The cluster version is ${clusterVersion}. There is no way back to a release before ${releaseOfVersion(clusterVersion)}.`,
+    ...(clusterVersion < versionOfRelease(releaseVersion()) ? [`${NOT_BEGUN}.`] : []),
   ];
 }

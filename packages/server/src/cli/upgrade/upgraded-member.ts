@@ -15,6 +15,7 @@ import { NO_LEASE } from '@synod/coordination/state/values.ts';
 import type { HealthFinding, HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { CLUSTER_CALLS } from '../../member/managed/declared-calls.ts';
+import { OBSERVER_CALLS } from '../../services/health/declared-calls.ts';
 import { CommandFailure } from '../../terminal/commands/command-failure.ts';
 import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 import { askHealth, seesLeader } from '../client/ask-health.ts';
@@ -48,6 +49,12 @@ export class UpgradedMember {
 
   verdict(without: readonly string[] = []): Promise<HealthVerdict> {
     return needHealth(this.client, without);
+  }
+
+  /** The latest cluster version that it understands. Undefined: it is no present observer, or a member before 0.12 has answered. */
+  async observerVersion(): Promise<number | undefined> {
+    const { observers } = await callOwn(this.client, OBSERVER_CALLS, 'list', {});
+    return observers.find(({ name }) => name === this.name)?.version;
   }
 
   /** Resolves to the reason for waiting, or to undefined once it has the turn. */
