@@ -98,12 +98,15 @@ test('makes external nodes equal, and copies the services of agents only if aske
     await put(source, 'catalog/register', { Node, Address: 'db', NodeMeta: { d: 'e' }, Service, Checks });
   await put(source, 'agent/service/register', { Name: 'web' });
   await put(target, 'agent/service/register', { Name: 'own' });
+  const gateway = { Service: 'gate', Kind: 'terminating-gateway' };
+  await put(source, 'catalog/register', { Node: 'db', SkipNodeUpdate: true, Service: gateway });
   const instances = async (side: ConsulClient) =>
     (await side.send('/v1/health/service/sql')).text.replace(/Index":\d+/g, '');
   const first = await run(t, words);
   assert.match(`${first.code} ${first.stdout}`, /^0 .*1 services of agents.*: m1\/service\/web\n/s);
   assert.equal(await instances(target), await instances(source));
   assert.deepEqual(await target.json('/v1/catalog/service/web'), []);
+  assert.match(first.stdout, /1 proxies and gateways .*: db\/service\/gate\n/);
 
   await put(source, 'catalog/deregister', { Node: 'old' });
   await put(source, 'catalog/deregister', { Node: 'db', CheckID: 'ping' });

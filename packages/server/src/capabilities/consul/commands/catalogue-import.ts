@@ -54,11 +54,18 @@ interface Listing {
   readonly agents: ReadonlySet<string>;
   /** Of those, the servers. */
   readonly servers: ReadonlySet<string>;
+  /** Names of proxies and gateways. They have no entries. */
+  readonly mesh: readonly string[];
   readonly index: number;
 }
 
 const OF_AGENTS: Finding = {
   text: 'services of agents, which must register again (--catalog all copies them)',
+  isHarmless: true,
+};
+
+const OF_MESH: Finding = {
+  text: 'proxies and gateways of the service mesh, which were left out',
   isHarmless: true,
 };
 
@@ -116,6 +123,7 @@ function wantedOf(
   const isCopied = (node: string): boolean =>
     !original.agents.has(node) || (copiesAgents && withServices.has(node));
   for (const [name, { node }] of services) if (!isCopied(node)) findings.add(OF_AGENTS, name);
+  for (const name of original.mesh) findings.add(OF_MESH, name);
   // A member of the target may have the name of an agent, and looks after its node itself.
   const isOfMember = (name: string, { node, parent, register }: Entry): boolean =>
     copy.servers.has(node) && (name === node || (parent === node && 'Check' in register));
@@ -132,11 +140,13 @@ async function listingOf(side: ConsulHttp): Promise<Listing> {
   ]);
   const checksOn = Map.groupBy(checks.items, ({ Node }) => Node);
   const servers = new Set<string>();
+  const mesh: string[] = [];
   const entries = await Promise.all(
     nodes.items.map(async (node) => {
       const found = (await side.get(`/v1/catalog/node/${encodeURIComponent(node.Node)}`)) as NodeServices;
       const services = Object.values(found?.Services ?? {});
       if (services.some(({ Service }) => Service === 'consul')) servers.add(node.Node);
+      for (const { ID, Kind } of services) if (Kind) mesh.push(`${node.Node}/service/${ID}`);
       // Without Consul's own servers, and the proxies and gateways of its mesh.
       const plain = services.filter(({ Service, Kind }) => Service !== 'consul' && !Kind);
       return entriesOf(node, plain, checksOn.get(node.Node) ?? []);
@@ -149,6 +159,7 @@ async function listingOf(side: ConsulHttp): Promise<Listing> {
     entries: new Map(entries.flat()),
     agents,
     servers,
+    mesh,
     index: Math.max(nodes.index, checks.index, servicesIndex),
   };
 }
