@@ -14,10 +14,12 @@ import {
   type RequestOperation,
 } from './etcd-messages.ts';
 import { MIRROR_BATCH_BYTES, MIRROR_PAGE_RECORDS } from './limits.ts';
-import { answerAtLast } from './patience.ts';
+import { answerAtLast, mayPass } from './patience.ts';
 import type { PartialMessage } from './protobuf/message-type.ts';
 import { RPC } from './rpc.ts';
 import { ResumingWatcher } from './watcher.ts';
+
+type Side = 'source' | 'destination';
 
 export interface MirrorOptions {
   /** Keys have one character for each byte. */
@@ -27,6 +29,8 @@ export interface MirrorOptions {
   readonly operationsMax: number;
   /** Returns the name of a key at the destination. */
   readonly rename: (key: string) => string;
+  /** Hears once of each read or write that has to be repeated, and again when that has succeeded. */
+  readonly onWait: (side: Side, failure: CallFailure | undefined) => void;
 }
 
 /** Yields the number of keys that each step wrote, until stopped. @throws CallFailure */
@@ -36,9 +40,21 @@ export async function* mirror(
   options: MirrorOptions,
   stop: AbortSignal,
 ): AsyncGenerator<number> {
+  const patiently = async <Answer>(side: Side, ask: () => Promise<Answer>): Promise<Answer | undefined> => {
+    try {
+      return stop.aborted ? undefined : await ask();
+    } catch (error) {
+      if (stop.aborted) return undefined;
+      if (!mayPass(error)) throw error;
+      options.onWait(side, error);
+    }
+    const answer = await answerAtLast({ source, destination }[side], ask, stop);
+    if (answer !== undefined) options.onWait(side, undefined);
+    return answer;
+  };
   const write = async (operations: readonly Write[]): Promise<void> => {
     const again = { ...RPC.transaction, isRepeatable: true };
-    await answerAtLast(destination, () => destination.call(again, { success: operations }), stop);
+    await patiently('destination', () => destination.call(again, { success: operations }));
   };
   let revision = options.fromRevision;
   if (revision === 0) {
@@ -50,10 +66,8 @@ export async function* mirror(
         revision,
         limit: MIRROR_PAGE_RECORDS,
       };
-      const page: RangeResponse | undefined = await answerAtLast(
-        source,
-        () => source.call(RPC.range, request),
-        stop,
+      const page: RangeResponse | undefined = await patiently('source', () =>
+        source.call(RPC.range, request),
       );
       if (page === undefined) return;
       // All pages are read at the revision of the first one.
@@ -76,7 +90,7 @@ export async function* mirror(
   );
   watcher.closeAt(stop);
   for await (const { canceled, cancel_reason, compact_revision, events } of watcher.answers()) {
-    if (canceled) throw ended(compact_revision, cancel_reason);
+    if (canceled) throw ended(compact_revision, cancel_reason, options);
     for (const change of revisionsOf(events))
       for (const batch of batches(
         change.map((event) => operationOf(event, options)),
@@ -128,10 +142,10 @@ function* batches(operations: readonly Write[], { operationsMax }: MirrorOptions
   if (batch.length > 0) yield batch;
 }
 
-function ended(compactRevision: number, reason: string): CallFailure {
+function ended(compactRevision: number, reason: string, { fromRevision }: MirrorOptions): CallFailure {
   const text =
     compactRevision > 0
-      ? `changes up to revision ${compactRevision} were compacted before they were copied: empty the destination and start again`
+      ? `changes up to revision ${compactRevision} were compacted before they were copied: delete the copied keys at the destination, and start again${fromRevision > 0 ? ' without --rev' : ''}`
       : `the source ended the watch: ${reason}`;
   return new CallFailure('call', { code: STATUS.outOfRange, text });
 }

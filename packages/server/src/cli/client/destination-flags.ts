@@ -1,6 +1,10 @@
 /** The flags of commands that also talk to a second cluster. */
+import type { NameOfSetting } from '@synod/client/dial.ts';
+import type { EtcdClientOptions } from '@synod/client/etcd-client.ts';
+import type { CommandContext } from '../../terminal/commands/client-command.ts';
 import { booleanFlag, type FlagValues, textFlag } from '../../terminal/commands/flags.ts';
 import type { GlobalValues } from '../../terminal/commands/global-flags.ts';
+import { clientOptions } from './client-options.ts';
 
 export const DESTINATION_FLAGS = {
   'dest-cacert': textFlag('like --cacert, for the destination'),
@@ -13,8 +17,25 @@ export const DESTINATION_FLAGS = {
   'dest-password': textFlag('password of --dest-user'),
 };
 
+/** Advice in errors must not name the flags of the source. */
+const nameOf: NameOfSetting = (setting) =>
+  setting === 'endpoints' ? 'The destination argument' : `--dest-${setting}`;
+
+/** @throws CommandFailure */
+export async function destinationOptions(
+  endpoints: string,
+  {
+    flags,
+    globals,
+    terminal,
+    dns,
+  }: Pick<CommandContext<typeof DESTINATION_FLAGS>, 'flags' | 'globals' | 'terminal' | 'dns'>,
+): Promise<EtcdClientOptions> {
+  return { ...(await clientOptions(destinationOf(endpoints, flags, globals), terminal, dns)), nameOf };
+}
+
 /** The global flags as they count for the destination. */
-export function destinationOf(
+function destinationOf(
   endpoints: string,
   flags: FlagValues<typeof DESTINATION_FLAGS>,
   globals: GlobalValues,

@@ -1,6 +1,8 @@
 /** `synod make-mirror`: what it copies, and to which keys. The interop suite also restarts its destination. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { freePorts } from '@synod/network/test/free-ports.ts';
+import { until } from '@synod/network/test/until.ts';
 import { runClientCommand } from '../../../src/cli/run-client-command.ts';
 import { TestCluster } from '../../member/test-cluster.ts';
 import { RecordedTerminal, run } from './recorded-terminal.ts';
@@ -31,6 +33,33 @@ test('copies existing keys, then every change', async (context) => {
   copied.interrupt();
   assert.deepEqual([await mirror, await watch, terminal.stderr], [130, 130, '']);
   assert.equal((await at(to, 'get', '--prefix', '')).stdout, 'copy/2\ntwo\n');
+});
+
+test('says once which side does not answer, and goes on trying', async (context) => {
+  const cluster = await TestCluster.started(context, { size: 1 });
+  const up = `127.0.0.1:${cluster.members[0]!.running!.clientPorts[0]}`;
+  const down = `127.0.0.1:${(await freePorts(1))[0]}`;
+  await run([`--endpoints=${up}`, 'put', 'a', '1']);
+  for (const [side, from, to] of [
+    ['destination', up, down],
+    ['source', down, up],
+  ] as const) {
+    const terminal = new RecordedTerminal();
+    const mirror = runClientCommand([`--endpoints=${from}`, 'make-mirror', to], {}, terminal);
+    await until('it names the trouble', () => terminal.stderr !== '').finally(() => terminal.interrupt());
+    assert.equal(await mirror, 130);
+    assert.equal(terminal.stderr.includes('--endpoints'), side === 'source');
+    assert.match(terminal.stderr, new RegExp(`^Waiting for the ${side}: .*${down}.*\n$`));
+  }
+});
+
+test('a compacted --rev is told to start without it', async (context) => {
+  const cluster = await TestCluster.started(context, { size: 1 });
+  const endpoint = `127.0.0.1:${cluster.members[0]!.running!.clientPorts[0]}`;
+  const at = (line: string) => run([`--endpoints=${endpoint}`, ...line.split(' ')]);
+  for (const line of ['put a/1 one', 'put a/1 two', 'compaction 3']) await at(line);
+  const { stderr } = await at(`make-mirror --rev=2 --prefix=a/ --dest-prefix=copy/ ${endpoint}`);
+  assert.match(stderr, /delete the copied keys at the destination, and start again without --rev\n/);
 });
 
 test('refuses several destinations and contradicting prefixes', async () => {

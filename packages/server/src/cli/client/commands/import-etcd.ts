@@ -1,4 +1,5 @@
 /** `synod import-etcd`. */
+import { isDeepStrictEqual } from 'node:util';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { rangeOf } from '@synod/client/key-range.ts';
 import { IMPORT_HELP } from '../../../services/imports/copying/import-options.ts';
@@ -8,8 +9,7 @@ import { badArguments } from '../../../terminal/commands/command-failure.ts';
 import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
 import { EtcdCopy } from '../../imports/etcd-copy.ts';
 import { bytesOf } from '../argument-bytes.ts';
-import { clientOptions } from '../client-options.ts';
-import { DESTINATION_FLAGS, destinationOf } from '../destination-flags.ts';
+import { DESTINATION_FLAGS, destinationOptions } from '../destination-flags.ts';
 
 export const importEtcd = clientCommand({
   usage: '[options] <destination>',
@@ -23,16 +23,24 @@ Deletes what an earlier import has brought and the source no longer has. Leaves 
     ...DESTINATION_FLAGS,
   },
   examples: ['synod --endpoints old:2379 import-etcd --follow new1:2379,new2:2379'],
-  async run({ words, flags, globals, client, terminal, dns }) {
+  async run(context) {
+    const { words, flags, globals, client, terminal } = context;
     const [endpoints, ...more] = words;
     if (endpoints === undefined || more.length > 0)
       throw badArguments('import-etcd takes one destination argument');
     const others = (['keep', 'delete'] as const).find((fate) => fate === flags.others);
     if (others === undefined && flags.others !== '') throw badArguments('--others must be keep or delete');
     const options = { follow: flags.follow, overwrite: flags.overwrite, others };
-    const target = new EtcdClient(
-      await clientOptions(destinationOf(endpoints, flags, globals), terminal, dns),
+    const there = await destinationOptions(endpoints, context);
+    // A cluster would be verified against itself, and compacted. Cluster ids do not tell: two clusters may have the same.
+    const shared = there.endpoints.find((one) =>
+      client.options.endpoints.some(({ address }) => isDeepStrictEqual(address, one.address)),
     );
+    if (shared !== undefined)
+      throw badArguments(
+        `${shared.text} is both the source and the destination. Name the source with --endpoints, in a shell without ETCDCTL_ENDPOINTS`,
+      );
+    const target = new EtcdClient(there);
     const parts = {
       source: client,
       target,

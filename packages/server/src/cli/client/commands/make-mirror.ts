@@ -1,14 +1,14 @@
 /** `synod make-mirror`. */
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { rangeOf } from '@synod/client/key-range.ts';
-import { mirror } from '@synod/client/mirror.ts';
+import { type MirrorOptions, mirror } from '@synod/client/mirror.ts';
 import { clientCommand } from '../../../terminal/commands/client-command.ts';
 import { badArguments } from '../../../terminal/commands/command-failure.ts';
 import { booleanFlag, numberFlag, textFlag } from '../../../terminal/commands/flags.ts';
 import { EXIT_INTERRUPTED } from '../../../terminal/process/exit-codes.ts';
+import { printable } from '../../../terminal/process/help-layout.ts';
 import { bytesOf } from '../argument-bytes.ts';
-import { clientOptions } from '../client-options.ts';
-import { DESTINATION_FLAGS, destinationOf } from '../destination-flags.ts';
+import { DESTINATION_FLAGS, destinationOptions } from '../destination-flags.ts';
 
 const REPORT_INTERVAL_MS = 30_000;
 
@@ -28,22 +28,28 @@ Continues after restarts of either cluster. Does not copy leases, users and hist
     'synod --endpoints old:2379 make-mirror new:2379',
     'synod --endpoints old:2379 make-mirror --prefix config/ --dest-prefix copy/ new1:2379,new2:2379',
   ],
-  async run({ words, flags, globals, client, terminal, dns, say }) {
+  async run(context) {
+    const { words, flags, client, terminal, say } = context;
     const [endpoints, ...more] = words;
     if (endpoints === undefined || more.length > 0)
       throw badArguments('make-mirror takes one destination argument');
     if (flags['no-dest-prefix'] && flags['dest-prefix'] !== '')
       throw badArguments('`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one');
     if (flags['max-txn-ops'] < 1) throw badArguments('--max-txn-ops must be at least 1');
-    const there = destinationOf(endpoints, flags, globals);
-    const destination = new EtcdClient(await clientOptions(there, terminal, dns));
+    const destination = new EtcdClient(await destinationOptions(endpoints, context));
     const prefix = bytesOf(flags.prefix);
     const inPlace = flags['no-dest-prefix'] ? '' : bytesOf(flags['dest-prefix']) || prefix;
-    const options = {
+    const options: MirrorOptions = {
       range: rangeOf(prefix, '', { isPrefix: true, isFromKey: false }),
       fromRevision: Math.max(0, flags.rev),
       operationsMax: flags['max-txn-ops'],
       rename: (key: string) => inPlace + key.slice(prefix.length),
+      onWait: (side, failure) =>
+        terminal.error(
+          failure
+            ? `Waiting for the ${side}: ${printable(failure.message)}\n`
+            : `The ${side} answers again.\n`,
+        ),
     };
     let written = 0;
     const timer = setInterval(() => say(`${written}\n`), REPORT_INTERVAL_MS);
