@@ -54,7 +54,7 @@ export const DRILL_BUGS = {
   'restore-runs-subscriptions': {
     drill: 'copy',
     file: 'roles/after-restore.ts',
-    find: 'standby.promote(reign, WITHOUT_WORKERS);',
+    find: 'standby.promote(reign, withoutWorkers(parts.settings.parameters));',
     replacement: 'standby.promote(reign); await new Promise((resolve) => setTimeout(resolve, 1_000));',
   },
   // This release writes the rows of keys in a new format before the cluster version has risen. It reads both formats.

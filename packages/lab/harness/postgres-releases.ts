@@ -1,4 +1,4 @@
-/** Two major versions of PostgreSQL, for the tests of `synod postgres upgrade`. */
+/** Other builds of PostgreSQL than npm's: two major versions for the tests of `synod postgres upgrade`, and one with an extension. */
 import { existsSync } from 'node:fs';
 import { installDebianPackages, installFromConda } from './install.ts';
 
@@ -13,4 +13,10 @@ export const TWO_POSTGRES = `${OLD}:${NEW}`;
 export function installTwoPostgres(): void {
   installDebianPackages([[existsSync(`${OLD}/postgres`), 'postgresql-15']]);
   installFromConda(`${NEW}/postgres`, ['postgresql=18']);
+}
+
+/** Returns the directory of the programs that have it. */
+export function installPglogical(): string {
+  installDebianPackages([[existsSync(`${OLD}/../lib/pglogical.so`), 'postgresql-15-pglogical']]);
+  return OLD;
 }

@@ -31,9 +31,9 @@ import { OPERATOR_PARAMETER, type PostgresStatus } from './proxy/operator-reques
 import { PasswordRotation } from './proxy/password-rotation.ts';
 import { hangUp, PrimaryRouter } from './proxy/router.ts';
 import { VacuumHolds } from './replication/vacuum-holds.ts';
-import { haltFindings } from './roles/after-restore.ts';
 import { snapshotReceivers } from './roles/archive-source.ts';
 import { equip } from './roles/equipment.ts';
+import { haltFindings } from './roles/halted-subscriptions.ts';
 import { PostgresPeers } from './roles/peers.ts';
 import type { RoleParts } from './roles/role-parts.ts';
 import { Supervisor } from './roles/supervisor.ts';

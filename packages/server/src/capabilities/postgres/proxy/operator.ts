@@ -119,7 +119,7 @@ export class OperatorService {
         freeBytes,
         problem,
         ...(failsLogins && { failsLogins }),
-        ...(haltedSubscriptions && { haltedSubscriptions }),
+        ...(haltedSubscriptions?.length && { haltedSubscriptions }),
         lagBytes: role === 'standby' ? Math.max(0, endLsn - lsn) : undefined,
       };
     };

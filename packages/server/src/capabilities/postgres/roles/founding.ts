@@ -16,7 +16,7 @@ import { RESTORED_DIRECTORY } from '../server/restore-backup.ts';
 import { quoted, ServerDirectory } from '../server/server-directory.ts';
 import { ServerProcess } from '../server/server-process.ts';
 import { PIECE_BYTES, POLL_MS } from '../settings/limits.ts';
-import { INITIAL_PASSWORD_FILE, MEMBER_NAME, WITHOUT_WORKERS } from '../settings/settings.ts';
+import { INITIAL_PASSWORD_FILE, MEMBER_NAME, withoutWorkers } from '../settings/settings.ts';
 import { printTo, type RoleParts } from './role-parts.ts';
 
 const FOUNDING_DIRECTORY = 'founding';
@@ -46,7 +46,7 @@ export async function found(parts: RoleParts, reign: Reign): Promise<void> {
     await directory.endOrphans();
     if (!isRestored) await initialize(directory);
     server = new ServerProcess(directory, {
-      parameters: { ...settings.parameters, ...WITHOUT_WORKERS },
+      parameters: withoutWorkers(settings.parameters),
       printed: printTo(log),
     });
     await server.untilStarted(() => reign.check());

@@ -4,6 +4,7 @@ import type { Duplex } from 'node:stream';
 import type { MemberId } from '@synod/consensus';
 import { bestEffort } from '@synod/coordination/waiting/tasks.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
+import { databaseOf } from '../log/log-state.ts';
 import type { WalTimeline } from '../log/positions.ts';
 import { cannotMove, type MovedSession, restoreSession } from '../moving/session-state.ts';
 import { CommitProbe } from '../replication/commit-probe.ts';
@@ -28,8 +29,8 @@ import { applySlotLimit } from '../slots/slot-limit.ts';
 import { SqlFailure, type StartupRequest, startupMessage } from '../wire/messages.ts';
 import { provenSecret } from '../wire/scram.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
-import { HALTED_SUBSCRIPTIONS } from './after-restore.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
+import { haltedSubscriptions } from './halted-subscriptions.ts';
 import { LoginWatch } from './login-watch.ts';
 import type { SqlSessionRequest } from './peers.ts';
 import { QuorumWatch } from './quorum-watch.ts';
@@ -42,7 +43,7 @@ export class Primary {
   readonly reign: Reign;
   readonly quorum: QuorumWatch;
   readonly pacer: WalPacer;
-  /** Undefined: there are none, or the server was not asked yet. */
+  /** Undefined: the server was not asked yet. */
   haltedSubscriptions: readonly string[] | undefined;
   private readonly logins = new LoginWatch();
   private readonly parts: RoleParts;
@@ -147,14 +148,19 @@ export class Primary {
       logins.saw(refusal, admission.answeredAtMs);
     };
     this.server
-      .withConnection(async (connection) => {
+      .withConnection((connection) => {
         answered();
-        const halted = (await connection.query(HALTED_SUBSCRIPTIONS)).flat();
-        this.haltedSubscriptions = halted.length > 0 ? halted : undefined;
         return connection.query(HASTY_SUBSCRIPTIONS);
       })
       .then((rows) => makeSubscriptionsWait(this.server, rows, this.parts.log))
+      .then(() => this.watchHalted())
       .catch((error) => (error instanceof SqlFailure ? answered(error) : undefined));
+  }
+
+  private async watchHalted(): Promise<void> {
+    const { restoration } = databaseOf(this.parts.archive.state);
+    if (restoration !== undefined && this.haltedSubscriptions?.length !== 0)
+      this.haltedSubscriptions = await haltedSubscriptions(this.parts, this.server, restoration);
   }
 
   /** The server does not sync, so it would not notice a disk that loses writes. */

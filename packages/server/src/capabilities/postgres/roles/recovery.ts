@@ -11,7 +11,7 @@ import { catchUp, type Reign, stretched } from '../replication/reign.ts';
 import { identify } from '../server/base-copy.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { QUESTION_MS, STALL_MS, UNLOGGED_IDS_MAX, WATCH_MS } from '../settings/limits.ts';
-import { type ServerParameters, WITHOUT_WORKERS } from '../settings/settings.ts';
+import { type ServerParameters, withoutWorkers } from '../settings/settings.ts';
 import type { RoleParts } from './role-parts.ts';
 import type { Standby } from './standby.ts';
 
@@ -37,7 +37,7 @@ export async function recoverPrimary(parts: RoleParts, recovery: Recovery, isCut
     (await changes.until(() => reign.acceptedLsn >= reign.proposedLsn, stretched(parts, QUESTION_MS)));
   if (isCutOff || !(await isConfirmed())) {
     // Until then the server only checks the password of `synod postgres status`.
-    await restartWith(WITHOUT_WORKERS);
+    await restartWith(withoutWorkers(parts.settings.parameters));
     while (!(await isConfirmed())) {
       check();
       await changes.next(WATCH_MS);

@@ -16,7 +16,7 @@ import { runTap } from '../replication/tap.ts';
 import { type PrimaryMark, quoted } from '../server/server-directory.ts';
 import { ServerProcess } from '../server/server-process.ts';
 import { PRIMARY_WAIT_MS, QUESTION_MS, STALL_MS, WATCH_MS } from '../settings/limits.ts';
-import { MEMBER_NAME, WITHOUT_WORKERS } from '../settings/settings.ts';
+import { MEMBER_NAME, withoutWorkers } from '../settings/settings.ts';
 import { restoreSegments } from '../slots/slot-files.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import { ANSWER, message } from '../wire/messages.ts';
@@ -26,7 +26,7 @@ import { checkRecovered, untilRecovered } from './recovery.ts';
 import { otherVoters, printTo, type RoleParts } from './role-parts.ts';
 
 /** The server only replays its WAL, and keeps all of it. */
-const ONLY_RECOVERY = { ...WITHOUT_WORKERS, fsync: 'off', autovacuum: 'off', wal_keep_size: '1TB' };
+const ONLY_RECOVERY = { fsync: 'off', autovacuum: 'off', wal_keep_size: '1TB' };
 const SEGMENT_PATH = /^pg_wal\/[\dA-F]{24}/;
 /** In a row, the first value follows the number of columns and its own length. */
 const FIRST_VALUE_AT = 6;
@@ -106,7 +106,7 @@ async function withRecovered(
 ): Promise<void> {
   const { archive, directory, settings, log, stopped } = parts;
   const server = new ServerProcess(directory, {
-    parameters: { ...settings.parameters, ...ONLY_RECOVERY },
+    parameters: { ...withoutWorkers(settings.parameters), ...ONLY_RECOVERY },
     capacitiesMin: databaseOf(archive.state).capacities,
     printed: printTo(log),
   });

@@ -65,8 +65,28 @@ export const DEFAULT_PARAMETERS: ServerParameters = {
 
 /** pg_cron has a switch only from version 1.6 on. So it looks for its jobs in a database that has none. */
 export const WITHOUT_JOBS = { 'cron.database_name': MEMBER_NAME };
+
 /** Subscriptions and jobs act on the world outside, where no gate holds them. */
-export const WITHOUT_WORKERS = { ...WITHOUT_JOBS, max_logical_replication_workers: '0' };
+export function withoutWorkers(parameters: ServerParameters): ServerParameters {
+  return {
+    ...parameters,
+    ...WITHOUT_JOBS,
+    max_logical_replication_workers: '0',
+    shared_preload_libraries: librariesIn(parameters)
+      .filter((library) => !PGLOGICAL.test(library))
+      .join(),
+  };
+}
+
+export function loadsPglogical(parameters: ServerParameters): boolean {
+  return librariesIn(parameters).some((library) => PGLOGICAL.test(library));
+}
+
+const PGLOGICAL = /\bpglogical(\.so)?"?\s*$/;
+
+function librariesIn(parameters: ServerParameters): string[] {
+  return parameters['shared_preload_libraries']?.split(',') ?? [];
+}
 
 /** PostgreSQL keeps up to `max_wal_size` of WAL for reuse. Its default of 1 GB suits only a floor of that size. */
 export function walSizesFor(floorBytes: number): ServerParameters {
