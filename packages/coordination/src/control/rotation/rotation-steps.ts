@@ -196,14 +196,15 @@ export class RotationSteps {
 export function readyMembers(
   members: readonly StandingMember[],
   version: number,
-  { holders }: Pick<SecretRotation, 'holders'>,
+  { holders, stage }: Pick<SecretRotation, 'holders' | 'stage'>,
   waitedMs: number,
 ): StandingMember[] {
   const ready = members.filter(({ standing }) => (standing?.version ?? 0) >= version);
+  // By the last stage, only members with the key answer. One that has joined since has sessions to end too.
+  const hasKey = ({ id, standing }: StandingMember): boolean =>
+    holders.includes(id) || (stage === 'applications' && standing !== undefined);
   const isAwaited = (one: StandingMember): boolean =>
-    holders.includes(one.id) &&
-    !ready.includes(one) &&
-    (one.standing !== undefined || waitedMs < SILENT_HOLDER_MS);
+    hasKey(one) && !ready.includes(one) && (one.standing !== undefined || waitedMs < SILENT_HOLDER_MS);
   return isMajority(ready, members) && !members.some(isAwaited) ? ready : [];
 }
 
