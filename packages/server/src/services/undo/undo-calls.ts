@@ -150,8 +150,8 @@ export function undoActions(host: BasicHost) {
       const command = { module: 'undo', kind: 'revertTree', timeMs: host.time.nowMs(), changes } as const;
       return { left: answered(await submit(service, undoModule, command, call.caller)).left };
     },
-    /** Says whose backups suit, from when an age counts, and which protocol the namespace `of` has. */
     places: (_: object) => placesAtMembers(host),
+    /** Says whose backups suit, from when an age counts, and which protocol the namespace `of` has. */
     async identify({ of }: { readonly of?: string }, call: OwnCall) {
       if (of) host.calls.requireRoot(call);
       const protocol = answered(

@@ -20,7 +20,7 @@ import { ARCHIVE_CALLS, type ReadPiece } from '../backup/archive-service.ts';
 import { WATCH_MS } from '../settings/limits.ts';
 import { binDirectoryOf } from '../settings/settings.ts';
 import { PastDatabase, type PastOrder } from './past-database.ts';
-import { sourceAtMember, sourcesIn } from './past-sources.ts';
+import { type PastSource, sourceAtMember, sourcesIn } from './past-sources.ts';
 import { reachOf, wayBackTo } from './way-back.ts';
 
 const FLAGS = {
@@ -86,58 +86,62 @@ async function findWay(context: Context): Promise<Pick<PastOrder, 'way' | 'timeM
   const timeMs = Math.min(undoMomentOf(at, cluster, context.terminal).timeMs ?? 0, Math.floor(cluster.nowMs));
   const { archives, ...offered } = other ? NO_OFFERS : await offersOf(context);
   const read: ReadPiece = (wanted) => callService(context, ARCHIVE_CALLS, 'read', wanted);
-  let sources = archives.map((offer) => sourceAtMember(offer, read, cluster));
-  let { clusterId } = cluster;
-  const wayNow = () =>
-    wayBackTo(
-      sources.filter((source) => source.clusterId === clusterId),
+  const sources = archives.map((offer) => sourceAtMember(offer, read, cluster));
+  const floorBytes = Math.max(0, ...archives.map((one) => one.floorBytes));
+  const inArchive = wayBackTo(sources, timeMs);
+  if (inArchive !== undefined) return { way: inArchive, timeMs, floorBytes };
+
+  const backups = other ? new ClusterBackups(context) : await ClusterBackups.ask(context, offered);
+  const { origin } = backups;
+  const clusterAt = (atMs: number) => (origin && atMs < origin.restoredAtMs ? origin : cluster).clusterId;
+  const addresses = backups.addresses(timeMs);
+  // Any way leads to the same moment, so what cannot be read matters only if there is none.
+  const unread: string[] = [];
+  for (const address of addresses) {
+    sources.push(...(await readableIn(backups, address, unread)));
+    const way = wayBackTo(
+      sources.filter(({ clusterId }) => clusterId === clusterAt(timeMs)),
       timeMs,
     );
-  let way = wayNow();
-  let addresses: string[] = [];
-  let origin: ClusterBackups['origin'];
-  const unread: string[] = [];
-  if (way === undefined) {
-    const backups = other ? new ClusterBackups(context) : await ClusterBackups.ask(context, offered);
-    origin = backups.origin;
-    if (origin !== undefined && timeMs < origin.restoredAtMs) clusterId = origin.clusterId;
-    addresses = backups.addresses(timeMs);
-    for (const address of addresses) {
-      if (way !== undefined) break;
-      const note = (text: string): void => void unread.push(text);
-      // Any way leads to the same moment, so what cannot be read matters only if there is none.
-      try {
-        sources = sources.concat(await sourcesIn(await backups.open(address), note));
-      } catch (error) {
-        if (!(error instanceof BackupProblem)) throw error;
-        note(error.message);
-      }
-      way = wayNow();
-    }
+    if (way === undefined) continue;
+    for (const text of unread) context.terminal.error(`Warning: ${text}.\n`);
+    return { way, timeMs, floorBytes };
   }
-  if (way !== undefined) for (const text of unread) context.terminal.error(`Warning: ${text}.\n`);
-  if (way !== undefined)
-    return { way, timeMs, floorBytes: Math.max(0, ...archives.map((one) => one.floorBytes)) };
-  const isOurs = (id: string, untilMs: number): boolean =>
-    id === cluster.clusterId || (id === origin?.clusterId && untilMs < origin.restoredAtMs);
-  const reach = [...Map.groupBy(sources, ({ clusterId }) => clusterId)].flatMap(([id, ofCluster]) =>
-    reachOf(ofCluster).map(
-      (span) =>
-        `  ${span.map((timeMs) => timeText(timeMs)).join(' to ')}${isOurs(id, span[1]) ? '' : ` with --of-cluster ${id}`}`,
-    ),
-  );
+  const reach = reachLines(sources, (id, untilMs) => id === cluster.clusterId || id === clusterAt(untilMs));
   const lines = [
     `${timeText(timeMs)} cannot be reached.${reach.length === 0 ? '' : ' These times can:'}`,
     ...reach,
     archives.length === 0 && !other && 'No member offers its archive of PostgreSQL. See `synod health`.',
-    ...(unread.length > 0
-      ? ['What cannot be read may have that moment:', ...unread.map((text) => `  ${text}.`)]
-      : []),
+    unread.length > 0 && 'What cannot be read may have that moment:',
+    ...unread.map((text) => `  ${text}.`),
     addresses.length === 0
       ? 'To read backups too, add --from TARGET'
       : 'A backup that is still running may add more.',
   ];
   throw new Error(lines.filter(Boolean).join('\n'));
+}
+
+/** @param unread gets the reason for each part of the target that cannot be read */
+async function readableIn(backups: ClusterBackups, address: string, unread: string[]): Promise<PastSource[]> {
+  try {
+    return await sourcesIn(await backups.open(address), (text) => unread.push(text));
+  } catch (error) {
+    if (!(error instanceof BackupProblem)) throw error;
+    unread.push(error.message);
+    return [];
+  }
+}
+
+function reachLines(
+  sources: readonly PastSource[],
+  isOurs: (id: string, untilMs: number) => boolean,
+): string[] {
+  return [...Map.groupBy(sources, ({ clusterId }) => clusterId)].flatMap(([id, ofCluster]) =>
+    reachOf(ofCluster).map(
+      ([fromMs, untilMs]) =>
+        `  ${timeText(fromMs)} to ${timeText(untilMs)}${isOurs(id, untilMs) ? '' : ` with --of-cluster ${id}`}`,
+    ),
+  );
 }
 
 function offersOf(context: Context) {

@@ -13,6 +13,7 @@ import {
   openRepository,
   tellOfKeptVersions,
   warnIfBlind,
+  warnOfNewerDeleted,
 } from '../../../services/backup/repository/open-repository.ts';
 import { listBackups } from '../../../services/backup/repository/prune.ts';
 import {
@@ -115,8 +116,7 @@ export async function backupToRestore(
     terminal.error(
       'Warning: somebody has deleted or overwritten older backups, and the newest may be from after that. `synod backup list` shows them.\n',
     );
-  const doubt = repository.doubtfulNote(id);
-  if (doubt !== undefined) terminal.error(`Warning: this may not be the newest backup. ${doubt}.\n`);
+  warnOfNewerDeleted(repository, id, terminal);
   if (backups.some((other) => other.clusterId !== clusterId))
     terminal.error(`Warning: the target has backups of several clusters. The newest is of ${clusterId}.\n`);
   return manifest;

@@ -3,7 +3,7 @@
 import { fromLaterRelease, releaseOf } from '@synod/coordination/state/later-release.ts';
 import { sizeText } from '../../../base/values/sizes.ts';
 import { needsLaterRelease } from '../../../services/backup/repository/manifest.ts';
-import { warnIfBlind } from '../../../services/backup/repository/open-repository.ts';
+import { warnIfBlind, warnOfNewerDeleted } from '../../../services/backup/repository/open-repository.ts';
 import { chooseExpired, listBackups, type Pruned, prune } from '../../../services/backup/repository/prune.ts';
 import { addressOf, LaterBackup, manifestPath } from '../../../services/backup/repository/repository.ts';
 import {
@@ -12,6 +12,7 @@ import {
   RETENTION_FORM,
 } from '../../../services/backup/repository/retention.ts';
 import { verifyBackup } from '../../../services/backup/repository/verify-backup.ts';
+import type { BackupTarget } from '../../../services/backup/targets/backup-target.ts';
 import { clientCommand } from '../../../terminal/commands/client-command.ts';
 import { badArguments } from '../../../terminal/commands/command-failure.ts';
 import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
@@ -80,7 +81,7 @@ export const backupVerify = clientCommand({
     return withRepository(context, {}, async (repository, progress) => {
       const chosen = await repository.find(flags.backup);
       warnIfBlind(repository, terminal);
-      const backups = [];
+      const backups: VerifiedBackup[] = [];
       const listed = flags.all ? await listBackups(repository) : undefined;
       const locked = listed?.locked ?? [];
       warnOfOtherKeys(terminal, 'Error', locked);
@@ -100,17 +101,12 @@ export const backupVerify = clientCommand({
           keptFiles,
         });
       }
-      const lines = backups.flatMap(({ id, damaged, keptFiles }) => {
-        if (damaged.length > 0)
-          return [`Backup ${id} cannot be restored:`, ...damaged.map(({ message }) => `  ${message}`)];
-        if (keptFiles.length === 0) return `Backup ${id} is sound`;
-        const files = keptFiles.map((path) => `  ${addressOf(repository.target, path)}`);
-        return [
-          `Backup ${id} can be restored, but only while the bucket keeps earlier versions of:`,
-          ...files,
-        ];
-      });
-      report(context, { backups, locked }, lines);
+      report(
+        context,
+        { backups, locked },
+        backups.flatMap((backup) => verdictLines(repository.target, backup)),
+      );
+      if (flags.backup === '') warnOfNewerDeleted(repository, chosen, terminal);
       if (backups.some(({ damaged }) => damaged.length > 0))
         terminal.error(
           'Error: delete the damaged files, and take a new backup. It writes their data again. To restore an older backup, find a sound one with --all.\n',
@@ -154,6 +150,22 @@ export const backupPrune = clientCommand({
     });
   },
 });
+
+interface VerifiedBackup {
+  readonly id: string;
+  readonly damaged: readonly { readonly path: string; readonly message: string }[];
+  readonly keptFiles: readonly string[];
+}
+
+function verdictLines(target: BackupTarget, { id, damaged, keptFiles }: VerifiedBackup): string[] {
+  if (damaged.length > 0)
+    return [`Backup ${id} cannot be restored:`, ...damaged.map(({ message }) => `  ${message}`)];
+  if (keptFiles.length === 0) return [`Backup ${id} is sound`];
+  return [
+    `Backup ${id} can be restored, but only while the bucket keeps earlier versions of:`,
+    ...keptFiles.map((path) => `  ${addressOf(target, path)}`),
+  ];
+}
 
 function warnOfOtherKeys(terminal: Terminal, level: 'Warning' | 'Error', ids: readonly string[]): void {
   for (const id of ids)

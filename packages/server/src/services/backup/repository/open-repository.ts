@@ -58,3 +58,13 @@ export function warnIfBlind({ files, target }: BackupRepository, terminal: Pick<
       `Warning: deleted backups are not seen, because ${target.address} ${NO_VERSION_LISTING}.\n`,
     );
 }
+
+/** @param id of the newest backup that the target shows */
+export function warnOfNewerDeleted(
+  repository: BackupRepository,
+  id: string,
+  terminal: Pick<Terminal, 'error'>,
+): void {
+  const doubt = repository.doubtfulNote(id);
+  if (doubt !== undefined) terminal.error(`Warning: ${id} may not be the newest backup. ${doubt}.\n`);
+}
