@@ -64,6 +64,25 @@ test('the changing figures of a failure, and a finding that comes back, are no p
   );
 });
 
+test('after a standstill, only what the cluster does not serve makes a command fail', async (t) => {
+  let nowMs = 0;
+  t.mock.method(performance, 'now', () => (nowMs += 30_000));
+  const show = [{ version: 2, members: [{ id: '1', name: 'm1', standing: { version: 2, conflicts: [] } }] }];
+  const lasting = (severity: string) =>
+    runWith(
+      enable,
+      { words: ['queues'] },
+      { show, judge: [verdictWith(), verdictWith([severity, 'It lasts.'])], enable: [{ version: 2 }] },
+    );
+  assert.match(await lasting('degraded'), /Warning: It lasts. `synod health --wait` goes on/);
+  await assert.rejects(lasting('failure'), /makes no progress. It lasts/);
+  const list = [{ members: [], groups: [{ name: '0', hosts: ['m1'] }] }];
+  await assert.rejects(
+    runWith(groupList, { flags: { wait: true } }, { list, judge: [verdictWith()] }),
+    /group 0 has no leader/,
+  );
+});
+
 test('group list --wait waits for the leader of each group in use, and names a member that is down', async () => {
   const members = [{ name: 'm2', isUp: false, role: 'taker' }];
   const unused = { name: 'off', hosts: ['m1'] };

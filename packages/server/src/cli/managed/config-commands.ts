@@ -10,7 +10,8 @@ import {
   type OwnContext,
   report,
 } from '../../terminal/commands/own-commands.ts';
-import { callCluster, changeCluster, NotManaged } from './cluster-call.ts';
+import { callCluster, NotManaged } from './cluster-call.ts';
+import { changeCluster } from './cluster-change.ts';
 
 const NO_WORDS = { min: 0, max: 0 };
 const SOURCE_AGAIN = 'Source admin.env again for its variables';

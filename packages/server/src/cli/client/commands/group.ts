@@ -20,6 +20,8 @@ import { printable } from '../../../terminal/process/help-layout.ts';
 import { askHealth } from '../ask-health.ts';
 
 const POLL_MS = 500;
+/** A group that has no leader for this long lacks a majority. */
+const LEADERLESS_MS_MAX = 90_000;
 /** A wait outlasts these, because the moves go on while members restart. */
 const PASSING: readonly number[] = [STATUS.unavailable, STATUS.deadlineExceeded];
 const ROLE_TEXTS = { taker: '', drained: 'drained', removed: 'removed', other: 'takes no copies' } as const;
@@ -32,9 +34,7 @@ export const groupList = clientCommand({
   async run(context) {
     firstWord(context, 'no argument', { min: 0, max: 0 });
     const { wait } = context.flags;
-    const list = await listWhen(context, async (one) =>
-      wait ? (movesText(one) ?? (await leaderlessText(context, one))) : undefined,
-    );
+    const list = await listWhen(context, wait ? settling(context) : () => undefined);
     for (const { name, isUp, role } of wait ? list.members : [])
       if (role === 'other' || (!isUp && role === 'taker'))
         context.terminal.error(
@@ -113,13 +113,28 @@ function movesText({ groups, next }: GroupList): string | undefined {
   return moving === undefined ? next : `${moving.name} ${groupStateText(moving)}`;
 }
 
+/** For `listWhen`: waits for the moves, and then for the leaders. */
+function settling(context: OwnContext): (list: GroupList) => Promise<string | undefined> {
+  let lastLedMs = performance.now();
+  return async (list) => {
+    const moves = movesText(list);
+    const leaderless = moves === undefined ? await leaderlessGroup(context, list) : undefined;
+    if (leaderless === undefined) {
+      lastLedMs = performance.now();
+      return moves;
+    }
+    const text = `group ${leaderless} has no leader`;
+    if (performance.now() - lastLedMs < LEADERLESS_MS_MAX) return text;
+    throw new CommandFailure(EXIT_FAILED, `${printable(text)}. \`synod health\` tells what to do`);
+  };
+}
+
 /** A group whose capability is off everywhere gets no leader. The verdict leaves such a group out. */
-async function leaderlessText({ client }: OwnContext, { groups }: GroupList): Promise<string | undefined> {
+async function leaderlessGroup({ client }: OwnContext, { groups }: GroupList): Promise<string | undefined> {
   const leaderless = groups.filter(({ leader }) => leader === undefined);
   if (leaderless.length === 0) return undefined;
   const used = (await askHealth(client))?.groups ?? [];
-  const awaited = leaderless.find(({ name }) => used.some((one) => one.name === name));
-  return awaited && `group ${awaited.name} has no leader. If that lasts, see \`synod health\``;
+  return leaderless.find(({ name }) => used.some((one) => one.name === name))?.name;
 }
 
 /** Says on standard error what it waits for, whenever that changes. @param awaitedIn gives undefined at the end */
