@@ -129,6 +129,13 @@ async function addOutwardData(on: Machine, root: Access, operator: Operator): Pr
     `create subscription feed connection 'host=${host} port=${port}' publication feed with (connect = false)`,
   );
   await sql(on, root, 'alter subscription feed enable');
+  // A role that is created in a LATIN1 database gets such a name.
+  await sql(
+    on,
+    root,
+    `create role latin password 'a'; create cast (bytea as text) without function;
+    update pg_authid set rolname = '\\x6dfc'::bytea::text where rolname = 'latin'; drop cast (bytea as text)`,
+  );
   const body = { Name: 'source', TCP: `${host}:${port}`, Interval: '1s' };
   await consul(on, root, 'PUT /v1/agent/check/register', { body });
   await operator.follow(

@@ -68,12 +68,14 @@ async function replacePasswords(
 ): Promise<void> {
   const verb = (await connection.value("select to_regrole('postgres')")) === '' ? 'create' : 'alter';
   await connection.query(`${verb} role postgres superuser login valid until 'infinity'`);
+  // By its oid, because a role that was created in a database of another encoding has a name that is not UTF-8.
   const roles = await connection.query(
-    "select rolname, quote_ident(rolname) from pg_authid where rolpassword is not null or rolname = 'postgres'",
+    "update pg_authid set rolpassword = null where rolpassword is not null or rolname = 'postgres' returning oid, rolname",
   );
-  for (const [role = '', quotedRole] of roles) {
+  for (const [oid, role = ''] of roles) {
     const password = await passwordOf(role);
-    const verifier = password && `'${verifierOf(password, randomBytes(16).toString('base64'), ITERATIONS)}'`;
-    await connection.query(`alter role ${quotedRole} password ${verifier ?? 'null'}`);
+    if (password === undefined) continue;
+    const verifier = verifierOf(password, randomBytes(16).toString('base64'), ITERATIONS);
+    await connection.query(`update pg_authid set rolpassword = '${verifier}' where oid = ${oid}`);
   }
 }

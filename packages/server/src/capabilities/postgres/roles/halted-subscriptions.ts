@@ -18,7 +18,7 @@ export const markOf = ({ id }: DatabaseRestoration): string => `restore_${id}`;
 const NOWHERE = "'host=/detached'";
 const OF_PGLOGICAL = ' (pglogical)';
 /** A limit of -2 marks a database whose DROP was interrupted. */
-const DATABASES = `select encode(convert_to(datname, 'UTF8'), 'hex') from pg_database where datallowconn and datconnlimit <> -2`;
+const DATABASES = `select encode(namesend(datname), 'hex') from pg_database where datallowconn and datconnlimit <> -2`;
 
 /** Call it in the mark's transaction. The catalogue is shared, so this also reaches databases that take no connections. */
 export async function haltBuiltIn(connection: SqlConnection, { isCopy }: DatabaseRestoration): Promise<void> {
