@@ -197,6 +197,20 @@ async function tellsPruningFromHarm(t: TestContext, bucket: Bucket): Promise<voi
     },
   );
 
+  await t.test('B12 a target that was emptied begins again with another key', async () => {
+    const { create, files } = at('emptied');
+    const { id } = await create();
+    for (const name of await files()) await harms.deleted(name);
+    writeFileSync(join(home, 'other'), 'o'.repeat(32));
+    const place = `s3://safe/emptied --backup-key-file ${home}/other`;
+    for (const line of [`create ${place}`, `create ${place} --keep 1`, `prune ${place} --keep 1`]) {
+      const { code, stdout, stderr } = await synod(`backup ${line}`);
+      assert.deepEqual([code, (stdout + stderr).includes(id)], [0, false], line);
+    }
+    const { code, stderr } = await synod(`backup verify ${place} --all`);
+    assert.deepEqual([code, stderr.includes(`Warning: the backup ${id} is left out`)], [0, true]);
+  });
+
   for (const denied of [/versions=/, /versionId=/])
     await t.test(`credentials that lack ${denied} work, and hear what they do not see`, async (t) => {
       const { create, restore, files, ids } = at(randomBytes(4).toString('hex'));

@@ -84,7 +84,8 @@ export const backupVerify = clientCommand({
       const backups: VerifiedBackup[] = [];
       const listed = flags.all ? await listBackups(repository) : undefined;
       const locked = listed?.locked ?? [];
-      warnOfOtherKeys(terminal, 'Error', locked);
+      const lacksKey = locked.some((id) => !repository.isAbandoned(id));
+      warnOfOtherKeys(terminal, lacksKey ? 'Error' : 'Warning', locked);
       const later = listed?.backups.filter(needsLaterRelease) ?? [];
       for (const { id, clusterVersion } of later)
         terminal.error(
@@ -115,7 +116,7 @@ export const backupVerify = clientCommand({
         terminal.error(
           'Error: find out who has deleted or overwritten these files. Then take a new backup. It writes their data again.\n',
         );
-      else if (later.length + locked.length === 0) return EXIT_OK;
+      else if (later.length === 0 && !lacksKey) return EXIT_OK;
       return EXIT_FAILED;
     });
   },

@@ -66,7 +66,7 @@ export async function chooseExpired(
   const unreadable = new Map<string, DamagedFile>();
   for (const { id } of labels) {
     const manifest = await repository.tryManifest(id);
-    if (manifest instanceof LaterBackup) continue;
+    if (manifest instanceof LaterBackup || repository.isAbandoned(id)) continue;
     if (manifest instanceof DamagedFile) unreadable.set(id, manifest);
     else if (counts(manifest)) {
       const broken = repository.brokenPacks(manifest, sizes).map(({ path }) => path);
@@ -131,7 +131,7 @@ async function removeUnusedPacks(
     if (manifest instanceof LockedBackup) {
       hasOtherKeys = true;
       // One without a number has the target's first key.
-      firstLocked = Math.min(firstLocked, number < Infinity ? number : 0);
+      if (!repository.isAbandoned(id)) firstLocked = Math.min(firstLocked, number < Infinity ? number : 0);
     } else if (manifest instanceof LaterBackup)
       return { freedBytes, hindrance: `${manifest.message} to prune this target` };
     else if (manifest instanceof DamagedFile)

@@ -330,6 +330,12 @@ export class BackupRepository {
     return `The bucket has kept the backup ${doubtful.id}, which somebody has deleted or an earlier release has pruned. To read it and those before it, give the target as '${past}'`;
   }
 
+  /** A target that was emptied may have begun again with another key. Its deleted backups then hold nothing up. */
+  isAbandoned(id: string): boolean {
+    const label = this.labels.find((one) => one.id === id);
+    return label?.isHidden === true && this.sealNamed(label.keyName) === undefined;
+  }
+
   private sealNamed(name: string): BackupSeal | undefined {
     return this.seals.find(({ keyName }) => keyName === name);
   }
