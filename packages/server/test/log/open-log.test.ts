@@ -92,7 +92,7 @@ test('no line has the password of a URL or a connection string', (context) => {
   withLog(
     { level: 'info', format: 'json', outputs: [path] },
     `const url = 'http://ann:s3cret@host'; log.warn(url, { url, urls: [url], check: { url } });
-     log.warn("host=h password=s3cret user=u", { setting: "a.b='password=''my s3cret'' port=1'" });`,
+     log.warn("PGPASSWORD=s3cret host=h password=s3cret user=u", { setting: "a.b='password=''my s3cret'' port=1'" });`,
   );
   const text = readFileSync(path, 'utf8');
   assert.equal(text.match(/ann:\*{3}@host/g)?.length, 4);

@@ -1,10 +1,10 @@
 /** Hides passwords in messages, and more in a report for strangers: there, a text is hidden unless its field is known to be harmless. */
 
 /** A password may have an unescaped `@` or `/`. So it reaches to the last `@` before a blank or the next URL. */
-const AFTER_USER = /(:\/\/[^\s:/]{0,256}:)(?:(?!:\/\/)\S)*@/g;
+const AFTER_USER = /(:\/\/[^\s:/]{0,256}:)(?:(?!:\/\/)\S){0,65536}@/g;
 const IN_QUERY = /([?&](?:\w*password|token)=)[^\s&"']+/gi;
 /** As in `host=db password=secret` or `password='a secret'`. */
-const IN_CONNECTION_STRING = /((?<![\w?&-])(?:ssl)?password=)(?:'+(?:[^'\\]|\\.)*'*|[^\s"']+)/g;
+const IN_CONNECTION_STRING = /((?<![\w?&-])(?:ssl|pg)?password=)(?:'+(?:[^'\\]|\\.){0,65536}'*|[^\s"']+)/gi;
 
 const HIDDEN = '(hidden)';
 const TEXT_LENGTH_MAX = 2_000;
