@@ -82,7 +82,7 @@ export const COPY: Drill = {
     );
     assert.match(listed.stderr, /key/);
     assert.notEqual(listed.code, 0);
-    assert.deepEqual(await sql(copies[0], ofCopy[0], 'show cron.database_name'), [['synod_member']]);
+    assert.deepEqual(await sql(copies[0], ofCopy[0], 'show cron.launch_active_jobs'), [['off']]);
     await sql(copies[0], ofCopy[0], 'drop subscription feed');
     await sleep(WATCH_MS);
 

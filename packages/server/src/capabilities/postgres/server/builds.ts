@@ -26,19 +26,22 @@ const FUNCTIONS = {
   zstd: 'ZSTD_compress',
 };
 
-export async function buildFactsOf(directory: string): Promise<BuildFacts> {
+export async function buildFactsOf(directory: string): Promise<BuildFacts & { hasCronSwitch: boolean }> {
   const server = await readFile(join(directory, 'postgres'), 'latin1');
   const features = Object.entries(FUNCTIONS).flatMap(([name, symbol]) =>
     server.includes(symbol) ? name : [],
   );
   const icu = /ucol_open_(\d+)/.exec(server)?.[1];
+  const files = await extensionFilesOf(directory);
+  const extensions = files.flatMap((name) => /^([^.]+)\.control$/.exec(name)?.[1] ?? []).sort();
   return {
     features,
-    extras: [...(icu === undefined ? [] : [`ICU ${Number(icu)}`]), ...(await extensionsOf(directory))],
+    extras: [...(icu === undefined ? [] : [`ICU ${Number(icu)}`]), ...extensions],
+    hasCronSwitch: files.includes('pg_cron--1.5--1.6.sql'),
   };
 }
 
-async function extensionsOf(directory: string): Promise<string[]> {
+async function extensionFilesOf(directory: string): Promise<string[]> {
   const shared = await promisify(execFile)(join(directory, 'pg_config'), ['--sharedir'], {
     timeout: STALL_MS,
     killSignal: 'SIGKILL',
@@ -46,8 +49,7 @@ async function extensionsOf(directory: string): Promise<string[]> {
     ({ stdout }) => stdout.trim(),
     () => join(directory, '..', 'share', 'postgresql'),
   );
-  const names = await readdir(join(shared, 'extension')).catch(() => []);
-  return names.flatMap((name) => /^([^.]+)\.control$/.exec(name)?.[1] ?? []).sort();
+  return await readdir(join(shared, 'extension')).catch(() => []);
 }
 
 /** Why a build cannot read the files of a database. Undefined: it can, or there is no database. */

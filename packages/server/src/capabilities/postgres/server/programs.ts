@@ -13,6 +13,8 @@ export interface PostgresPrograms extends BuildFacts {
   /** Such as 19.0. */
   readonly version: string;
   readonly major: number;
+  /** It has a pg_cron that knows `cron.launch_active_jobs`. */
+  readonly hasCronSwitch: boolean;
   /** Undefined: the programs run as this process's user. */
   readonly account: SystemAccount | undefined;
 }

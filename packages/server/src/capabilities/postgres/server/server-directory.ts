@@ -29,7 +29,7 @@ import { pollUntil, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { spawnWatched } from '../../../host/watchdog.ts';
 import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
 import { POLL_MS, STALL_MS } from '../settings/limits.ts';
-import { DEFAULT_PARAMETERS, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
+import { DEFAULT_PARAMETERS, forOldCron, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
 import { type DatabaseNeeds, misfitOf } from './builds.ts';
 import { pageCacheOf, serverProcessesIn } from './linux-facts.ts';
 import { findPrograms, type PostgresPrograms, type ProgramChoice } from './programs.ts';
@@ -57,6 +57,7 @@ export class ServerDirectory {
     directory: '',
     version: '',
     major: 0,
+    hasCronSwitch: false,
     account: undefined,
     features: [],
     extras: [],
@@ -187,6 +188,7 @@ export class ServerDirectory {
     const all = {
       ...DEFAULT_PARAMETERS,
       ...parameters,
+      ...(!this.programs.hasCronSwitch && forOldCron(parameters)),
       data_directory: `${this.inside}/data`,
       unix_socket_directories: `"${this.inside}/run"`,
     };

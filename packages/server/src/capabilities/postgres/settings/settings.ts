@@ -63,8 +63,12 @@ export const DEFAULT_PARAMETERS: ServerParameters = {
   max_standby_streaming_delay: '1s',
 };
 
-/** pg_cron has a switch only from version 1.6 on. So it looks for its jobs in a database that has none. */
-export const WITHOUT_JOBS = { 'cron.database_name': MEMBER_NAME };
+export const WITHOUT_JOBS = { 'cron.launch_active_jobs': 'off' };
+
+/** pg_cron before 1.6 ignores that switch. So it looks for its jobs in a database that has none. */
+export function forOldCron(parameters: ServerParameters): ServerParameters {
+  return parameters['cron.launch_active_jobs'] === 'off' ? { 'cron.database_name': MEMBER_NAME } : {};
+}
 
 /** Subscriptions and jobs act on the world outside, where no gate holds them. */
 export function withoutWorkers(parameters: ServerParameters): ServerParameters {
