@@ -173,6 +173,17 @@ test(
       }
     });
 
+    await t.test('a backup warns of a key that a rotation has replaced', async () => {
+      const warningsWith = async (line: number) => {
+        const keys = readFileSync(join(m1.directory, 'cluster.key'), 'utf8').split('\n');
+        writeFileSync(`${m1.root}/saved.key`, keys.slice(line).join('\n'));
+        return (await m1.attempt(`backup create ${m1.root}/backups --backup-key-file=${m1.root}/saved.key`))
+          .stderr;
+      };
+      assert.match(await warningsWith(1), /a key that a rotation has replaced/);
+      assert.equal(await warningsWith(0), '');
+    });
+
     await t.test(
       'MC17 of two rotations at once, the loser learns where the new credentials are',
       async () => {

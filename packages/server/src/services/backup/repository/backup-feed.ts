@@ -8,8 +8,13 @@ export const SESSION_LEASE_MS = 30_000;
 
 /** The actions of the own calls `backup`. */
 export interface BackupActions {
-  /** Starts the capabilities' work before a backup, unless `isAgain`, and waits a while for its end. */
-  prepare(input: { readonly isAgain: boolean }): Promise<{ readonly isReady: boolean }>;
+  /**
+   * Starts the capabilities' work before a backup, unless `isAgain`, and waits a while for its end.
+   * `formerKeyNames` are of the lines of `cluster.key` that a rotation has replaced.
+   */
+  prepare(input: {
+    readonly isAgain: boolean;
+  }): Promise<{ readonly isReady: boolean; readonly formerKeyNames?: readonly string[] }>;
   /** Captures the cluster, at this member or at one that has all groups. */
   begin(input: { readonly allowsGaps: boolean }): Promise<BegunBackup>;
   /** `skips`: the writer has the run that the last step announced. `takesBinary`: the writer knows that kind of step. */

@@ -39,12 +39,16 @@ export interface BackupProgress {
   readonly writtenBytes: number;
 }
 
+const FORMER_KEY =
+  'The backup has a key that a rotation has replaced, so whoever has an old disk can read it. Put the new cluster.key into the key file, take another backup, and remove this one with `synod backup prune --backup ID`';
+
 /** Leaves the earlier backups as they were if it fails. */
 export async function createBackup(order: BackupOrder): Promise<BackupSummary> {
   const { repository, member, allowsGaps, interrupted } = order;
   // A backup by hand with another key must not stop the schedule.
   if (!order.isScheduled) repository.requireNewestKey();
-  for (let isAgain = false; !(await member.prepare({ isAgain })).isReady; isAgain = true) {
+  let prepared = await member.prepare({ isAgain: false });
+  for (; !prepared.isReady; prepared = await member.prepare({ isAgain: true })) {
     interrupted.throwIfAborted();
     order.progress({
       doing: 'waiting while the member renews its base copy',
@@ -53,6 +57,8 @@ export async function createBackup(order: BackupOrder): Promise<BackupSummary> {
       writtenBytes: 0,
     });
   }
+  if (prepared.formerKeyNames?.includes(repository.seal.keyName))
+    order.warn?.(FORMER_KEY, { isCertain: true });
   const lock = await RepositoryLock.take(repository.target, 'create');
   try {
     while (await lock.meets('prune')) {

@@ -8,6 +8,7 @@ import { UNREF } from '@synod/runtime/time/waiting.ts';
 import type { RunningCapability } from '../../../host/contract/capability.ts';
 import type { BasicHost, Host, Protocol } from '../../../host/host.ts';
 import { OwnCallError } from '../../../host/own-calls.ts';
+import { currentPassphrases } from '../../access-keys/secret-seal.ts';
 import type { BackupSummary } from '../repository/manifest.ts';
 import { BackupHistory, eventOfBackup, lastVerified, lastWhole } from './backup-history.ts';
 import type { BackupSchedule } from './backup-schedule.ts';
@@ -111,7 +112,10 @@ export class MemberBackups implements Protocol {
   private async act(action: string, input: object): Promise<object> {
     switch (action as keyof MemberBackupActions) {
       case 'prepare':
-        return { isReady: await this.isPrepared('isAgain' in input && input.isAgain === true) };
+        return {
+          isReady: await this.isPrepared('isAgain' in input && input.isAgain === true),
+          formerKeyNames: await this.formerKeyNames(),
+        };
       case 'begin':
       case 'next':
       case 'renew':
@@ -140,6 +144,12 @@ export class MemberBackups implements Protocol {
     return UNREF.withTimeout(prepared, PREPARE_POLL_MS, 'preparing').catch(
       (error) => ignoreTimeout(error) ?? false,
     );
+  }
+
+  private async formerKeyNames(): Promise<string[]> {
+    const { BackupSeal } = await import('../repository/seal.ts');
+    const [, ...former] = currentPassphrases(this.host.config.accessKeyPassphrases);
+    return former.map((passphrase) => new BackupSeal(passphrase).keyName);
   }
 
   private async record({ summary, target }: { summary?: BackupSummary; target: string }): Promise<void> {
