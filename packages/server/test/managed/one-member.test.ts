@@ -268,6 +268,10 @@ async function rehearsal(t: TestContext, machine: ManagedMachine): Promise<void>
     assert.deepEqual(readdirSync(scratch), []);
     return `${command.said}${await machine.synod('health')}`;
   };
+  assert.match(
+    await machine.refusal('backup rehearse', { ...machine.admin, ETCDCTL_USER: 'root:old' }),
+    /authentication failed/,
+  );
   assert.doesNotMatch(await ended(128, '--', '--widht=1'), /last rehearsal/);
   assert.match(await ended(1, '--', '--only=kafka'), /warning: The last rehearsal failed: backup .*kafka/);
   assert.match(await ended(0), /keys +\d+ keys?\n.*The last rehearsal was/s);

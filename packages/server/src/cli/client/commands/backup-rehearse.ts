@@ -51,7 +51,7 @@ async function run(context: Context): Promise<number> {
   const [address] = backups.addresses();
   if (address === undefined)
     throw badArguments(
-      'the cluster has no scheduled backups, or this user lacks the role root. Give a target',
+      'the cluster takes no scheduled backups or is isolated, or this user lacks the role root. Give a target',
     );
   let { clusterId } = backups.isOwn(address)
     ? await callService(context, UNDO_CALLS, 'identify', { of: '' })
