@@ -187,9 +187,10 @@ export class Postgres implements RunningCapability {
     const users = new DeletedUsers(host, this.sessions);
     const supervisor = () => this.running?.router.supervisor;
     host.members.serve(loginEndQuestion('postgres'), (user) => users.end(supervisor(), user));
-    host.tasks.repeat('end the database logins of deleted users', USERS_LOOK_MS, () =>
-      users.follow(supervisor()),
-    );
+    host.tasks.repeat('end the database logins that were revoked', USERS_LOOK_MS, () => {
+      this.passwords.endMissedSessions(this.sessions);
+      return users.follow(supervisor());
+    });
   }
 
   private remainsAt(member: string): string[] {

@@ -51,8 +51,8 @@ type RoleRow = [role: string, quotedRole: string, verifier: string, isPrivileged
 export class PasswordRotation {
   private readonly host: BasicHost;
   private state: SetupState | undefined;
-  /** The last revocation for which it has ended all sessions. */
-  private endedFor = '';
+  /** The last revocation for which it has ended sessions. Undefined: it has not seen the setup yet. */
+  private endedFor: string | undefined;
 
   constructor(host: BasicHost) {
     this.host = host;
@@ -72,9 +72,7 @@ export class PasswordRotation {
   ): Promise<OldSecret[]> {
     if (supervisor?.standby === undefined && isDoneElsewhere) {
       // Without a server, it cannot tell which sessions have an old password.
-      if (revokes === undefined || this.endedFor === `${keyId} ${revokes}`) return [];
-      this.endedFor = `${keyId} ${revokes}`;
-      for (const session of sessions) session.endForRotation();
+      if (revokes !== undefined) this.endAll(sessions, `${keyId} ${revokes}`);
       return [];
     }
     if (supervisor?.standby === undefined || this.state?.setup?.rotation?.keyId !== keyId)
@@ -114,8 +112,23 @@ export class PasswordRotation {
     });
     if (revokes === undefined) return left;
     for (const session of sessions) session.endIfRevoked(salts, revokes === 'applications');
+    this.endedFor = `${keyId} ${revokes}`;
     if ((await supervisor.primary?.isInLog()) === false) throw new Error('PostgreSQL has no quorum');
     return left;
+  }
+
+  /** Call it often. A member that was silent during the last stage of a rotation was not asked to end its sessions. */
+  endMissedSessions(sessions: Iterable<ProxiedSession>): void {
+    if (this.state?.setup === undefined) return;
+    const { keyId = '', stage = 'done' } = this.state.setup.rotation ?? {};
+    const revocation = `${keyId} applications`;
+    this.endedFor ??= stage === 'done' ? revocation : '';
+    if (stage === 'done') this.endAll(sessions, revocation);
+  }
+
+  private endAll(sessions: Iterable<ProxiedSession>, revocation: string): void {
+    if (this.endedFor !== revocation) for (const session of sessions) session.endForRotation();
+    this.endedFor = revocation;
   }
 
   get isInGrace(): boolean {
