@@ -161,12 +161,17 @@ export class Operator {
 
   private async begin(machine: ManagedMachine, what: string): Promise<void> {
     const { cluster } = this;
-    machine.setup = cluster.lineage.machine.state(setupModule).setup!;
-    const { sealedKey } = machine.setup.members;
-    const holder = cluster.hosts.find(
-      ({ setup, secrets }) => secrets !== machine.secrets && setup.members.sealedKey === sealedKey,
-    );
-    machine.secrets.keepPassphrases(holder!.secrets.passphrases);
+    const takeKey = (): boolean => {
+      machine.setup = cluster.lineage.machine.state(setupModule).setup!;
+      const { sealedKey } = machine.setup.members;
+      const holder = cluster.hosts.find(
+        ({ setup, secrets }) => secrets !== machine.secrets && setup.members.sealedKey === sealedKey,
+      );
+      machine.secrets.keepPassphrases(holder?.secrets.passphrases ?? []);
+      return holder !== undefined;
+    };
+    // A member welcomes nobody until it has the key of a rotation that has just begun.
+    if (!takeKey()) await cluster.insist('MC10', () => (takeKey() ? undefined : 'no member has the new key'));
     // The machine tries the settings before it enters.
     if (machine.cannotStartWith(machine.setup.settings)) return machine.destroy();
     machine.switchOn();

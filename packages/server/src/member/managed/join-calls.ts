@@ -44,15 +44,25 @@ export function joinActions(host: Host, control: MemberControl, admitsByKey: boo
       : admitByToken(host, call, 'voter');
   return {
     show: (_: object, call: OwnCall) => admitVoter(call).then(() => offerOf(host)),
-    enter: (_: Record<'name' | 'peerUrls', string>, call: OwnCall) =>
-      admitVoter(call).then(() => welcomeMember(host, control, call)),
-    observe: (_: { readonly name: string }, call: OwnCall) => welcomeObserver(host, call),
+    enter: (_: Record<'name' | 'peerUrls', string>, call: OwnCall): Promise<JoinWelcome> =>
+      withKey(host, () => admitVoter(call).then(() => welcomeMember(host, control, call))),
+    observe: (_: { readonly name: string }, call: OwnCall): Promise<ObserverWelcome> =>
+      withKey(host, () => welcomeObserver(host, call)),
     /** For a member that was down during a rotation of secrets. */
-    async renew(_: object, call: OwnCall) {
-      await admitVoter(call);
-      return { ...(await offerOf(host)), passphrases: currentPassphrases(host.config.accessKeyPassphrases) };
-    },
+    renew: (_: object, call: OwnCall) => withKey(host, () => admitVoter(call).then(() => offerOf(host))),
   };
+}
+
+/** MC10. The key is read before the token is checked, so a token never gets the key of a rotation that revokes it. */
+export async function withKey<Offer extends JoinOffer>(
+  { config }: Pick<Host, 'config'>,
+  checkAndOffer: () => Promise<Offer>,
+): Promise<Offer & { readonly passphrases: readonly string[] }> {
+  const passphrases = currentPassphrases(config.accessKeyPassphrases);
+  const offer = await checkAndOffer();
+  if (!canOpen(offer.setup.members, passphrases))
+    throw new OwnCallError(STATUS.unavailable, 'a rotation of secrets has just begun: try again');
+  return { ...offer, passphrases };
 }
 
 /** MS2. A member that lags behind a rotation of secrets would take the old key, so it takes none. */
@@ -69,7 +79,7 @@ async function admitByKey({ service, config }: Host, call: OwnCall): Promise<voi
     );
 }
 
-async function welcomeMember(host: Host, control: MemberControl, call: OwnCall): Promise<JoinWelcome> {
+async function welcomeMember(host: Host, control: MemberControl, call: OwnCall) {
   const name = textIn(call, 'name');
   const peerUrls = urlsOf({ text: textIn(call, 'peerUrls'), origin: 'peerUrls' });
   const idAt = (count: number): string =>
@@ -79,15 +89,11 @@ async function welcomeMember(host: Host, control: MemberControl, call: OwnCall):
   const members = (await membersOf(host.service))
     .flatMap((member) => member.peerUrls.map((url) => `${member.id === id ? name : member.id}=${url}`))
     .join();
-  return {
-    ...(await offerOf(host)),
-    passphrases: currentPassphrases(host.config.accessKeyPassphrases),
-    members,
-  };
+  return { ...(await offerOf(host)), members };
 }
 
 /** The observer enrols itself later. Without a name, the call only renews what it knows of the cluster. */
-async function welcomeObserver(host: Host, call: OwnCall): Promise<ObserverWelcome> {
+async function welcomeObserver(host: Host, call: OwnCall) {
   await admitByToken(host, call, 'observer');
   const name = textIn(call, 'name');
   const members = await membersOf(host.service);
@@ -100,11 +106,7 @@ async function welcomeObserver(host: Host, call: OwnCall): Promise<ObserverWelco
       STATUS.unavailable,
       `the observer ${name} still runs. Stop it, or give this machine another --name.`,
     );
-  return {
-    ...(await offerOf(host)),
-    passphrases: currentPassphrases(host.config.accessKeyPassphrases),
-    peerUrls: members.flatMap(({ peerUrls }) => peerUrls),
-  };
+  return { ...(await offerOf(host)), peerUrls: members.flatMap(({ peerUrls }) => peerUrls) };
 }
 
 async function takeNameFromObserver(host: Host, name: string): Promise<void> {
