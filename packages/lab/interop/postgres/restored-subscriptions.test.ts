@@ -9,6 +9,7 @@ import { restoreFlags } from '../../harness/member-process.ts';
 import { SYNOD_JS } from '../../harness/paths.ts';
 import { installPglogical } from '../../harness/postgres-releases.ts';
 import {
+  connect,
   eventually,
   execute,
   POSTGRES_BIN,
@@ -52,12 +53,18 @@ test('PG17 every restore leaves subscriptions off, until the operator resumes th
       `create subscription ${name} connection '${publisher.connection}' publication p with (connect = false)`,
     );
   await valueAt(original.url, 'alter subscription feed enable');
+  // The lock keeps the primary from turning the option on, as if the backup had come first.
+  const locker = await connect(original.url);
+  await locker.query(
+    "alter subscription feed set (synchronous_commit = off); commit; begin; comment on subscription feed is 'a'",
+  );
   const [target, file] = [
     join(original.base.directory, 'backups'),
     join(original.base.directory, 'own.backup'),
   ];
   await synod('--endpoints', endpoint, 'backup', 'create', target);
   await synodPostgres('backup', file, '--url', original.url);
+  locker.close();
   await original.killAll();
 
   for (const restore of [

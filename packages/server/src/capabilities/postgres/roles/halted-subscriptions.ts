@@ -10,6 +10,7 @@ import { loadsPglogical } from '../settings/settings.ts';
 import { SqlFailure } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 import type { RoleParts } from './role-parts.ts';
+import { IS_HASTY } from './subscriptions.ts';
 
 /** The name of a schema in the members' database, and the comment of pglogical's table in each other database. */
 export const markOf = ({ id }: DatabaseRestoration): string => `restore_${id}`;
@@ -22,6 +23,8 @@ const DATABASES = `select encode(namesend(datname), 'hex') from pg_database wher
 
 /** Call it in the mark's transaction. The catalogue is shared, so this also reaches databases that take no connections. */
 export async function haltBuiltIn(connection: SqlConnection, { isCopy }: DatabaseRestoration): Promise<void> {
+  // The primary would do this later, which would look like the operator's decision.
+  await connection.query(`update pg_subscription set subsynccommit = 'on' where subenabled and ${IS_HASTY}`);
   await connection.query(
     isCopy
       ? `update pg_subscription set subenabled = false, subslotname = null, subconninfo = ${NOWHERE}`

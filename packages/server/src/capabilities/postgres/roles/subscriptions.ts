@@ -5,10 +5,12 @@
 import type { Log } from '@synod/runtime/log/log.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 
+export const IS_HASTY =
+  "lower(subsynccommit) not in ('on', 'true', 'yes', '1', 'remote_write', 'remote_apply')";
 /** The database's name is in hex, because a startup message has one character for each byte. */
 export const HASTY_SUBSCRIPTIONS = `select encode(namesend(datname), 'hex'), format('%I', subname)
   from pg_subscription join pg_database d on d.oid = subdbid
-  where lower(subsynccommit) not in ('on', 'true', 'yes', '1', 'remote_write', 'remote_apply')`;
+  where ${IS_HASTY}`;
 
 /** @param rows those of `HASTY_SUBSCRIPTIONS` */
 export async function makeSubscriptionsWait(
