@@ -14,7 +14,7 @@ import {
   type RequestOperation,
 } from './etcd-messages.ts';
 import { MIRROR_BATCH_BYTES, MIRROR_PAGE_RECORDS } from './limits.ts';
-import { answerAtLast, mayPass } from './patience.ts';
+import { answerAtLast } from './patience.ts';
 import type { PartialMessage } from './protobuf/message-type.ts';
 import { RPC } from './rpc.ts';
 import { ResumingWatcher } from './watcher.ts';
@@ -41,15 +41,12 @@ export async function* mirror(
   stop: AbortSignal,
 ): AsyncGenerator<number> {
   const patiently = async <Answer>(side: Side, ask: () => Promise<Answer>): Promise<Answer | undefined> => {
-    try {
-      return stop.aborted ? undefined : await ask();
-    } catch (error) {
-      if (stop.aborted) return undefined;
-      if (!mayPass(error)) throw error;
-      options.onWait(side, error);
-    }
-    const answer = await answerAtLast({ source, destination }[side], ask, stop);
-    if (answer !== undefined) options.onWait(side, undefined);
+    let hasFailed = false;
+    const answer = await answerAtLast({ source, destination }[side], ask, stop, (failure) => {
+      if (!hasFailed) options.onWait(side, failure);
+      hasFailed = true;
+    });
+    if (hasFailed && answer !== undefined) options.onWait(side, undefined);
     return answer;
   };
   const write = async (operations: readonly Write[]): Promise<void> => {

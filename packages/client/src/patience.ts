@@ -16,6 +16,7 @@ export async function answerAtLast<Answer>(
   { clock }: { readonly clock: TimerClock },
   ask: () => Promise<Answer>,
   stop: AbortSignal,
+  onFailure?: (failure: CallFailure) => void,
 ): Promise<Answer | undefined> {
   while (!stop.aborted)
     try {
@@ -23,6 +24,7 @@ export async function answerAtLast<Answer>(
     } catch (error) {
       if (stop.aborted) return undefined;
       if (!mayPass(error)) throw error;
+      onFailure?.(error);
       await clock.pause(RETRY_DELAY_MS_MAX, stop);
     }
   return undefined;

@@ -170,7 +170,7 @@ async function tellsPruningFromHarm(t: TestContext, bucket: Bucket): Promise<voi
     for (const name of await source.files(/\.done$/)) await copy(name, '');
     const writtenMs = Date.now();
     await until('the store’s clock shows the next second', () => Date.now() > writtenMs + 1000);
-    const { restore, files } = at('doubtful');
+    const { place, restore, files } = at('doubtful');
     for (const [pattern, id] of [
       [new RegExp(second.id), first.id],
       [/./, undefined],
@@ -179,6 +179,7 @@ async function tellsPruningFromHarm(t: TestContext, bucket: Bucket): Promise<voi
       const restored = await restore();
       assert.equal(restored.id, id);
       const [, past] = /give the target as 's3:\/\/safe\/(.*)'/.exec(restored.stderr)!;
+      assert.ok((await synod(`backup list ${place}`)).stderr.includes(past!));
       assert.deepEqual(await at(past!).restore(), { code: 0, stderr: '', id: second.id });
     }
   });
@@ -196,6 +197,21 @@ async function tellsPruningFromHarm(t: TestContext, bucket: Bucket): Promise<voi
       assert.deepEqual(folders.sort(), ['backups', 'backups', 'logs', 'packs']);
     },
   );
+
+  await t.test('a rehearsal fails if it needs a kept version, but not after a repeated upload', async () => {
+    const { place, create, files } = at('rehearsed');
+    await create();
+    const [pack] = await files(/packs\//);
+    const rehearse = () =>
+      run(`backup rehearse ${place}`.split(' ').concat(endpointOf(member)), {
+        environment: { ...variables, PATH: process.env['PATH']! },
+      });
+    await bucket.put(`/${pack}`, (await bucket.s3.ok(`GET /safe/${pack}`)).bytes);
+    assert.equal((await rehearse()).code, 0);
+    await harms.overwritten(pack!);
+    const { code, stderr } = await rehearse();
+    assert.match(`${code} ${stderr}`, /^1 .*It can be restored, but only while/s);
+  });
 
   await t.test('B12 a target that was emptied begins again with another key', async () => {
     const { create, files } = at('emptied');

@@ -41,11 +41,11 @@ test('copies versions and revisions, follows, deletes, and ends watches from the
 });
 
 test('refuses a destination that is the source, and leaves its history', { timeout: 120_000 }, async (t) => {
-  const { members } = await TestCluster.started(t, { size: 1 });
-  const endpoint = `127.0.0.1:${members[0]!.running!.clientPorts[0]}`;
+  const { members } = await TestCluster.started(t, { size: 2 });
+  const [endpoint, other] = members.map(({ running }) => `127.0.0.1:${running!.clientPorts[0]}`);
   const synod = (...words: string[]) => run(t, words, { ETCDCTL_ENDPOINTS: `http://${endpoint}` });
   for (const value of ['old', 'new']) await synod('put', 'a', value);
-  const { code, stderr } = await synod('import-etcd', endpoint);
+  const { code, stderr } = await synod('import-etcd', other!);
   assert.match(`${code} ${stderr}`, /^128 .*is both the source and the destination/);
   assert.equal((await synod('get', 'a', '--rev=2')).stdout, 'a\nold\n');
 });

@@ -28,7 +28,8 @@ type Context = CommandContext<typeof SOURCE_FLAGS>;
 /** Where a member under systemd has its credentials for a bucket. */
 const UNIT_VARIABLES = '/etc/synod/environment';
 
-const UNTOLD: readonly number[] = [STATUS.permissionDenied, STATUS.unimplemented];
+/** The user lacks the role root, or the member runs an earlier release. */
+const REFUSALS: readonly number[] = [STATUS.permissionDenied, STATUS.unimplemented];
 
 export class ClusterBackups {
   readonly origin: ClusterOrigin | undefined;
@@ -44,12 +45,10 @@ export class ClusterBackups {
 
   /** A user without the root role learns of no place. @param offered what a member of an earlier release has told already */
   static async ask(context: Context, offered?: { target: string; keyFile: string }): Promise<ClusterBackups> {
-    // With a given target, the command can do without the cluster.
     const refused = (error: unknown): undefined => {
-      if (
-        !(error instanceof CallFailure && (context.flags.from !== '' || UNTOLD.includes(error.status.code)))
-      )
-        throw error;
+      if (!(error instanceof CallFailure)) throw error;
+      // With a given target, the command can do without the cluster.
+      if (context.flags.from === '' && !REFUSALS.includes(error.status.code)) throw error;
     };
     const answer = await callService(context, UNDO_CALLS, 'places', {}).catch(refused);
     if (answer !== undefined) return new ClusterBackups(context, answer.places);

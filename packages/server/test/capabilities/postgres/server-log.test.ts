@@ -49,6 +49,8 @@ test('a statement is cut where a password could begin', () => {
       "select 1 from people where hash = crypt('s3cret', hash)",
       'select 1 from people where hash = crypt(***',
     ],
+    ["update people set password_confirmation = 's3cret'", 'update people set password_confirmation = ***'],
+    ["select sign_in(password_text => 's3cret')", 'select sign_in(password_text => ***'],
     ["select set_password('s3cret')", 'select set_password(***'],
     [`select f('{"password": "s3cret"}')`, 'select f(***'],
   ])
@@ -97,7 +99,7 @@ test('other reports stay whole, also next to one with a password', () => {
     "LOG:  statement: select password from people where mail = 'ann@shop'",
     'ERROR:  duplicate key value violates unique constraint "people_mail"',
     'DETAIL:  Key (mail)=(ann@shop) already exists.',
-    "STATEMENT:  insert into people (mail, password_hash) values ('ann@shop', $1)",
+    "STATEMENT:  insert into people (mail, password_hash, password_changed_at) values ('ann@shop', $1, $2)",
     'ERROR:  role "shop" already exists',
   ];
   assert.deepEqual(logged(...others, "STATEMENT:  create role shop password 'x'").slice(0, -1), others);

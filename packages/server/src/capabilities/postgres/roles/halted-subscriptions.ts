@@ -7,7 +7,7 @@ import { type HealthFinding, warning } from '../../../host/health.ts';
 import type { DatabaseRestoration } from '../log/log-state.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { loadsPglogical } from '../settings/settings.ts';
-import { SqlFailure } from '../wire/messages.ts';
+import { SQL_STATE, SqlFailure } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 import type { RoleParts } from './role-parts.ts';
 import { IS_HASTY } from './subscriptions.ts';
@@ -23,7 +23,7 @@ const DATABASES = `select encode(namesend(datname), 'hex') from pg_database wher
 
 /** Call it in the mark's transaction. The catalogue is shared, so this also reaches databases that take no connections. */
 export async function haltBuiltIn(connection: SqlConnection, { isCopy }: DatabaseRestoration): Promise<void> {
-  // The primary would do this later, which would look like the operator's decision.
+  // Otherwise the primary sets this option later. The row then looks changed by the operator, and the warning ends.
   await connection.query(`update pg_subscription set subsynccommit = 'on' where subenabled and ${IS_HASTY}`);
   await connection.query(
     isCopy
@@ -86,7 +86,7 @@ export function haltFindings(subscriptions: readonly string[] = []): HealthFindi
   ];
 }
 
-/** Works in each database that has pglogical. One that fails must not keep the others from serving. */
+/** Works in each database that has pglogical. It skips a database that refuses sessions, because pglogical cannot work there either. */
 async function withPglogical(
   { settings, log }: RoleParts,
   server: ServerProcess,
@@ -97,15 +97,19 @@ async function withPglogical(
     (connection) => connection.query(DATABASES),
     BEYOND_MAX_CONNECTIONS,
   );
-  const workIfInstalled = async (connection: SqlConnection): Promise<void> => {
-    if (await connection.value("select oid from pg_extension where extname = 'pglogical'"))
-      await work(connection);
-  };
-  for (const name of databases.map(([hex = '']) => Buffer.from(hex, 'hex')))
+  for (const name of databases.map(([hex = '']) => Buffer.from(hex, 'hex'))) {
+    let isOpen = false;
+    const workIfInstalled = async (connection: SqlConnection): Promise<void> => {
+      isOpen = true;
+      if (await connection.value("select oid from pg_extension where extname = 'pglogical'"))
+        await work(connection);
+    };
     await server
       .withConnection(workIfInstalled, { ...BEYOND_MAX_CONNECTIONS, database: name.toString('latin1') })
       .catch((error) => {
-        if (!(error instanceof SqlFailure)) throw error;
+        if (isOpen || !(error instanceof SqlFailure) || error.code === SQL_STATE.tooManyConnections)
+          throw error;
         log.error(`cannot check pglogical’s subscriptions in the database ${name}: ${error.message}`);
       });
+  }
 }

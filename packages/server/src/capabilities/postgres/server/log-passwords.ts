@@ -1,11 +1,12 @@
 /** Hides passwords in PostgreSQL's log. A statement that has one may be malformed, so it is not parsed, but cut where a password could begin. */
 
 const MANAGES_LOGINS = /\b(create|alter)\s+(role|user|group|subscription|server)\b/i;
-/** As in `password = 'a'`, `"password": "a"` or `set_password('a')`. A column that is only selected, or `password_hash`, gives none. */
-const GIVES_PASSWORD = /passw(or)?d(?!\w| authentication|[")]*(,|\s+(as|from)\b))|\bcrypt\s*\(/i;
+/** A name such as `password_hash` or `password_changed_at` stands for no password. */
+const NAMES_PASSWORD = /passw(or)?d(?!_?(hash|digest|salt)|\w{0,64}_at\b| authentication)/i;
+const SELECTED_COLUMN = /passw(or)?d\w{0,64}[")]*(,|\s+(as|from)\b)/gi;
+const CALLS_CRYPT = /\bcrypt\s*\(/i;
 const IN_URL = /:\/\/[^\s:/]{0,256}:(?!\d+\/)\S{0,256}@/;
 const WRITES_ROWS = /\b(insert\s+into|update\s|copy\s)/i;
-const NAMES_PASSWORD = /passw(or)?d\b(?! authentication)/i;
 /** The beginning of a string, of a dollar quote, of a row's values, or of a password in a connection string. */
 const VALUE = /(?:\b(?:E|U&))?'|\$(?:[^\s\d$][^\s$]*)?\$|(?<=row contains |\)=)\(|(?<=password=)(?!\$\d)/i;
 /** In a statement about logins, the password may lack its quotes by mistake. */
@@ -28,8 +29,8 @@ export function withoutSqlPasswords(parts: readonly string[]): readonly string[]
 }
 
 function mayHavePassword(text: string): boolean {
-  if ([MANAGES_LOGINS, GIVES_PASSWORD, IN_URL].some((pattern) => pattern.test(text))) return true;
-  return NAMES_PASSWORD.test(text) && WRITES_ROWS.test(text);
+  if ([MANAGES_LOGINS, CALLS_CRYPT, IN_URL].some((pattern) => pattern.test(text))) return true;
+  return NAMES_PASSWORD.test(WRITES_ROWS.test(text) ? text : text.replace(SELECTED_COLUMN, ''));
 }
 
 function cutAt(pattern: RegExp, text: string): string {

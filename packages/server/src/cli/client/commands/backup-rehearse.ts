@@ -1,6 +1,6 @@
 /** `synod backup rehearse`: proves that a backup can be restored, and tells the cluster. */
 
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { callOwn } from '@synod/client/own-calls.ts';
 import { durationText } from '@synod/dashboard/text/quantities.ts';
 import { sizeText } from '../../../base/values/sizes.ts';
@@ -42,7 +42,8 @@ async function run(context: Context): Promise<number> {
   checkFormat(context);
   const words = context.words.slice(0, context.wordsBeforeDashes);
   const from = firstWord({ ...context, words }, 'at most one target', { min: 0 });
-  if (statSync(flags['backup-key-file'], { throwIfNoEntry: false })?.isFIFO())
+  const keyFile = flags['backup-key-file'];
+  if (existsSync(keyFile) && statSync(keyFile).isFIFO())
     throw badArguments('the copy reads --backup-key-file again, so it cannot be a pipe. Give a file');
   const withTarget = { ...context, flags: { ...flags, from } };
   // A target may be rehearsed on a machine that knows no cluster.

@@ -1,7 +1,8 @@
 /** `synod import-etcd`. */
-import { isDeepStrictEqual } from 'node:util';
+import { randomInt } from 'node:crypto';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { rangeOf } from '@synod/client/key-range.ts';
+import { RPC } from '@synod/client/rpc.ts';
 import { IMPORT_HELP } from '../../../services/imports/copying/import-options.ts';
 import { runImport, sourceNumberOf } from '../../../services/imports/copying/run-import.ts';
 import { clientCommand } from '../../../terminal/commands/client-command.ts';
@@ -10,6 +11,7 @@ import { booleanFlag, textFlag } from '../../../terminal/commands/flags.ts';
 import { EtcdCopy } from '../../imports/etcd-copy.ts';
 import { bytesOf } from '../argument-bytes.ts';
 import { DESTINATION_FLAGS, destinationOptions } from '../destination-flags.ts';
+import { leaseIdOf } from '../key-requests.ts';
 
 export const importEtcd = clientCommand({
   usage: '[options] <destination>',
@@ -31,16 +33,7 @@ Deletes what an earlier import has brought and the source no longer has. Leaves 
     const others = (['keep', 'delete'] as const).find((fate) => fate === flags.others);
     if (others === undefined && flags.others !== '') throw badArguments('--others must be keep or delete');
     const options = { follow: flags.follow, overwrite: flags.overwrite, others };
-    const there = await destinationOptions(endpoints, context);
-    // A cluster would be verified against itself, and compacted. Cluster ids do not tell: two clusters may have the same.
-    const shared = there.endpoints.find((one) =>
-      client.options.endpoints.some(({ address }) => isDeepStrictEqual(address, one.address)),
-    );
-    if (shared !== undefined)
-      throw badArguments(
-        `${shared.text} is both the source and the destination. Name the source with --endpoints, in a shell without ETCDCTL_ENDPOINTS`,
-      );
-    const target = new EtcdClient(there);
+    const target = new EtcdClient(await destinationOptions(endpoints, context));
     const parts = {
       source: client,
       target,
@@ -50,6 +43,11 @@ Deletes what an earlier import has brought and the source no longer has. Leaves 
       options,
     };
     try {
+      // A cluster would be verified against itself, and compacted. The import reports a failed call itself.
+      if (await areOneCluster(client, target).catch(() => false))
+        throw badArguments(
+          `${endpoints} is both the source and the destination. Name the source with --endpoints, in a shell without ETCDCTL_ENDPOINTS`,
+        );
       const run = options.follow ? { ...options, stop: terminal.interrupted } : options;
       return await runImport('import-etcd', run, () => new EtcdCopy(parts));
     } finally {
@@ -57,3 +55,16 @@ Deletes what an earlier import has brought and the source no longer has. Leaves 
     }
   },
 });
+
+/** A cluster has several addresses, and two clusters may have the same id. So it asks the source for a new lease of the target. */
+async function areOneCluster(source: EtcdClient, target: EtcdClient): Promise<boolean> {
+  const idOf = async (client: EtcdClient) => (await client.call(RPC.status, {})).header?.cluster_id;
+  if ((await idOf(source)) !== (await idOf(target))) return false;
+  const { ID } = await target.call(RPC.leaseGrant, {
+    ID: leaseIdOf(randomInt(1, 2 ** 47).toString(16)),
+    TTL: 60,
+  });
+  const { TTL } = await source.call(RPC.leaseTimeToLive, { ID });
+  await target.call(RPC.leaseRevoke, { ID });
+  return TTL > 0;
+}
