@@ -87,6 +87,10 @@ export interface PostgresReport {
   readonly failsLogins?: boolean;
   /** The primary names those that are off since a restore. */
   readonly haltedSubscriptions?: readonly string[] | undefined;
+  /** Why another voter would serve the databases better. */
+  readonly misfit?: string | undefined;
+  /** That of the oldest unfrozen transaction id in any database. */
+  readonly transactionIdAge?: number | undefined;
 }
 
 export class PostgresPeers {

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import type { MemberId } from '@synod/consensus';
 import { backoff, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { StacklessError } from '../../../base/runtime/stackless-error.ts';
+import { DatabaseChecks } from '../checks/database-checks.ts';
 import type { CopyPurpose } from '../log/archive-trimming.ts';
 import { type DatabaseFacts, databaseOf, foundedDatabase, lastTimeline } from '../log/log-state.ts';
 import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
@@ -66,6 +67,7 @@ export class Supervisor {
   readonly parts: RoleParts;
   readonly disk: DiskKeeper;
   readonly fetcher: ArchiveFetcher;
+  readonly checks: DatabaseChecks;
   /** Resolves after `parts.stopped`, when the server has ended. */
   readonly ended: Promise<unknown>;
   role: PostgresReport['role'] = 'waiting';
@@ -91,6 +93,7 @@ export class Supervisor {
     this.parts = parts;
     this.disk = new DiskKeeper(parts);
     this.fetcher = new ArchiveFetcher(parts);
+    this.checks = new DatabaseChecks(parts);
     this.linkWatch = new LinkWatch(parts.links);
     const release = parts.disk.expect(() => this.unreplayedBytes * REPLAY_AMPLIFICATION);
     this.ended = Promise.all([this.keepRunning(), this.keepSteering()])
@@ -124,7 +127,7 @@ export class Supervisor {
       this.primary?.pacer.problem;
     const { version, features, extras } = parts.directory.programs;
     const isClose = parts.archive.state.endLsn - lsn < TAKEOVER_LAG_BYTES_MAX;
-    const isWilling = !isStopping && !parts.isDrained();
+    const isWilling = !isStopping && !parts.isDrained() && this.checks.misfit === undefined;
     return {
       role: stall === undefined ? role : 'waiting',
       version,
@@ -139,6 +142,7 @@ export class Supervisor {
       problem,
       failsLogins: loginProblem !== undefined,
       haltedSubscriptions: this.primary?.haltedSubscriptions,
+      ...this.checks.report(),
     };
   }
 
@@ -369,6 +373,7 @@ export class Supervisor {
     let loginDueMs = performance.now() + STANDBY_LOGIN_MS;
     while (!stopped.aborted) {
       standby.check();
+      this.checks.watch(standby.server, 'standby');
       logins.check(performance.now());
       if (performance.now() > loginDueMs) {
         loginDueMs = performance.now() + STANDBY_LOGIN_MS;
@@ -437,7 +442,10 @@ export class Supervisor {
         primary.watch();
         if (primary.quorum.isCutOff) return 'cutOff';
         this.copyIfDue('archive');
-        if ((disk.isBetterElsewhere || parts.isDrained()) && (await this.handOver())) break;
+        this.checks.watch(server, 'primary');
+        const isBetterElsewhere =
+          disk.isBetterElsewhere || parts.isDrained() || this.checks.misfit !== undefined;
+        if (isBetterElsewhere && (await this.handOver())) break;
         if (await this.givesWayToBetterLinks()) break;
         await Promise.all([
           withTimeout(disk.measure(), STALL_MS, 'a question to the disk'),
