@@ -191,7 +191,7 @@ describe('PostgreSQL under faults', { skip, timeout: SUITE_TIMEOUT_MS }, () => {
       }, /too many clients/);
     await fill();
     await sessions[1]!.query(
-      "select pg_terminate_backend(pid, 60000) from pg_stat_activity where application_name = 'synod_member'",
+      "select pg_terminate_backend(pid, 60000) from pg_stat_activity where application_name like 'synod_member%'",
     );
     await fill();
     assert.equal(await client.value('select 1'), '1');

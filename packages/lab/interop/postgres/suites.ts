@@ -48,6 +48,7 @@ export const SUITES: SuiteFolder = {
       },
     },
     faults: { isSample: true },
+    settings: { isSample: true },
   },
 };
 

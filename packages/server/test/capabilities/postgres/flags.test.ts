@@ -2,7 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { PostgresSettings } from '../../../src/capabilities/postgres/settings/settings.ts';
+import {
+  defaultsForCron,
+  type PostgresSettings,
+} from '../../../src/capabilities/postgres/settings/settings.ts';
 import { accepted, refused } from '../../config/read.ts';
 
 const ON = '--listen-postgres-urls=tcp://127.0.0.1:5432';
@@ -24,6 +27,7 @@ test('parameters are read, except those that replication depends on', () => {
     search_path: 'a, b',
   });
   assert.ok(settingsOf(settings("max_slot_wal_keep_size=1GB;log_line_prefix='%u '")));
+  assert.ok(settingsOf(settings('wal_receiver_timeout=5s;archive_app.days=7')));
   for (const text of [
     'FSYNC=off',
     'listen_addresses=*',
@@ -34,6 +38,16 @@ test('parameters are read, except those that replication depends on', () => {
     assert.match(refused(settings(text)).message, /Synod sets \w+ itself/);
   for (const text of ['wal_level=minimal', 'max_wal_senders=0', 'max_connections=many', 'work_mem'])
     assert.match(refused(settings(text)).message, /must be/);
+});
+
+test("pg_cron's jobs get background workers, unless the user has chosen connections", () => {
+  const withCron = (more = {}) =>
+    defaultsForCron({ shared_preload_libraries: 'auto_explain, pg_cron', ...more });
+  assert.deepEqual(withCron(), { 'cron.use_background_workers': 'on', max_worker_processes: '14' });
+  assert.equal(withCron({ 'cron.max_running_jobs': '32' })['max_worker_processes'], '41');
+  assert.deepEqual(withCron({ 'cron.use_background_workers': 'off' }), {});
+  assert.deepEqual(withCron({ 'cron.host': 'db1' }), {});
+  assert.deepEqual(defaultsForCron({}), {});
 });
 
 test('the password file may come from any editor', () => {

@@ -17,8 +17,8 @@ export interface TapOptions {
   readonly timeline: WalTimeline;
   readonly fromLsn: number;
   readonly broke: (error: Error) => void;
-  /** The last position that an answer at the gate has waited for. */
-  readonly awaitedLsn?: () => number;
+  /** Whether a process of the server may be waiting to hear that the log has this position. Undefined: always. */
+  readonly isAwaited?: (lsn: number) => boolean;
   /** Hears how far the server has flushed its WAL. */
   readonly sawFlushed?: (lsn: number) => void;
   readonly holds?: VacuumHolds;
@@ -41,7 +41,10 @@ export async function runTap(options: TapOptions): Promise<boolean> {
   let lastReason = '';
   while (server.isRunning && reign.isCurrent) {
     try {
-      await server.withConnection((connection) => stream(connection, options), REPLICATION);
+      await server.withConnection((connection) => stream(connection, options), {
+        ...REPLICATION,
+        application_name: server.tapName,
+      });
       return reign.acceptedLsn === reign.proposedLsn;
     } catch (error) {
       await sleep(RETRY_FIRST_MS);
@@ -55,7 +58,7 @@ export async function runTap(options: TapOptions): Promise<boolean> {
 
 async function stream(
   connection: SqlConnection,
-  { server, reign, timeline, fromLsn, awaitedLsn, sawFlushed, holds }: TapOptions,
+  { server, reign, timeline, fromLsn, isAwaited, sawFlushed, holds }: TapOptions,
 ): Promise<void> {
   const nextLsn = (): number => Math.max(fromLsn, reign.proposedLsn);
   let timer: NodeJS.Timeout | undefined;
@@ -65,9 +68,8 @@ async function stream(
     const lsn = int64(reign.acceptedLsn);
     connection.stream.write(message(COPY.data, Buffer.from('r'), lsn, lsn, lsn, int64(0), Buffer.of(0)));
   };
-  // A session that waits for the acknowledgement has not answered yet, so its commit usually lies beyond the gate's position.
   const accepted = (): void => {
-    if (reign.acceptedLsn > (awaitedLsn?.() ?? 0)) acknowledge();
+    if (isAwaited?.(reign.acceptedLsn) ?? true) acknowledge();
     else timer ??= setTimeout(acknowledge, ACKNOWLEDGE_MS);
   };
   await connection.send(

@@ -36,7 +36,7 @@ import type { SqlSessionRequest } from './peers.ts';
 import { QuorumWatch } from './quorum-watch.ts';
 import type { RoleParts } from './role-parts.ts';
 import { SlotRecorder } from './slot-recorder.ts';
-import { HASTY_SUBSCRIPTIONS, makeSubscriptionsWait } from './subscriptions.ts';
+import { SubscriptionWatch } from './subscriptions.ts';
 import { WriteBrake } from './write-brake.ts';
 
 export class Primary {
@@ -64,6 +64,7 @@ export class Primary {
   private syncAtMs = performance.now() + PRIMARY_SYNC_MS;
   private syncFailure: Error | undefined;
   private readonly brake: WriteBrake;
+  private readonly subscriptions: SubscriptionWatch;
 
   constructor(
     parts: RoleParts,
@@ -76,6 +77,7 @@ export class Primary {
     this.server = server;
     this.reign = reign;
     this.quorum = new QuorumWatch(parts, server, reign);
+    this.subscriptions = new SubscriptionWatch(server, parts.log);
     const probe = new CommitProbe(server);
     this.slots = new SlotRecorder(parts, { server, reign, probe });
     this.gate = new AnswerGate(reign, async () => {
@@ -101,7 +103,8 @@ export class Primary {
       broke,
       holds: parts.holds,
       sawFlushed: this.pacer.sawFlushed,
-      awaitedLsn: () => this.gate.awaitedLsn,
+      // A session that waits has not answered yet, so its commit usually lies beyond the gate's position.
+      isAwaited: (lsn) => this.subscriptions.areRunning || lsn > this.gate.awaitedLsn,
     });
     this.gate.hold(() => {});
     this.brake = new WriteBrake(parts, { server, reign, keeper, gate: this.gate });
@@ -150,9 +153,8 @@ export class Primary {
     this.server
       .withConnection((connection) => {
         answered();
-        return connection.query(HASTY_SUBSCRIPTIONS);
+        return this.subscriptions.review(connection);
       })
-      .then((rows) => makeSubscriptionsWait(this.server, rows, this.parts.log))
       .then(() => this.watchHalted())
       .catch((error) => (error instanceof SqlFailure ? answered(error) : undefined));
   }

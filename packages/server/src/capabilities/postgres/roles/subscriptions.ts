@@ -4,29 +4,41 @@
  */
 import type { Log } from '@synod/runtime/log/log.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
+import type { SqlConnection } from '../wire/sql-connection.ts';
 
 export const IS_HASTY =
   "lower(subsynccommit) not in ('on', 'true', 'yes', '1', 'remote_write', 'remote_apply')";
 /** The database's name is in hex, because a startup message has one character for each byte. */
-export const HASTY_SUBSCRIPTIONS = `select encode(namesend(datname), 'hex'), format('%I', subname)
-  from pg_subscription join pg_database d on d.oid = subdbid
-  where ${IS_HASTY}`;
+const SUBSCRIPTIONS = `select subenabled, ${IS_HASTY}, encode(namesend(datname), 'hex'), format('%I', subname)
+  from pg_subscription join pg_database d on d.oid = subdbid`;
 
-/** @param rows those of `HASTY_SUBSCRIPTIONS` */
-export async function makeSubscriptionsWait(
-  server: ServerProcess,
-  rows: readonly string[][],
-  log: Log,
-): Promise<void> {
-  for (const [database = '', name] of rows)
-    await server
+export class SubscriptionWatch {
+  /** Whether the last review has found one that is enabled. Each of its transactions waits for the tap. */
+  areRunning = false;
+  private readonly server: ServerProcess;
+  private readonly log: Log;
+
+  constructor(server: ServerProcess, log: Log) {
+    this.server = server;
+    this.log = log;
+  }
+
+  /** Call it when the server becomes the primary, and then regularly. */
+  async review(connection: SqlConnection): Promise<void> {
+    const rows = await connection.query(SUBSCRIPTIONS);
+    this.areRunning = rows.some(([isEnabled]) => isEnabled === 't');
+    for (const [, isHasty, database = '', name = ''] of rows)
+      if (isHasty === 't') await this.makeWait(Buffer.from(database, 'hex').toString('latin1'), name);
+    // On a full disk this fails, and the next review repeats it.
+    this.server.reloadAsPrimary();
+  }
+
+  private makeWait(database: string, name: string): Promise<void> {
+    const { server, log } = this;
+    return server
       .withConnection(
         (connection) => connection.query(`alter subscription ${name} set (synchronous_commit = on)`),
-        {
-          ...BEYOND_MAX_CONNECTIONS,
-          database: Buffer.from(database, 'hex').toString('latin1'),
-          lock_timeout: '1s',
-        },
+        { ...BEYOND_MAX_CONNECTIONS, database, lock_timeout: '1s' },
       )
       .then(
         () =>
@@ -36,4 +48,5 @@ export async function makeSubscriptionsWait(
             `a fail-over may lose changes of the subscription ${name}: ${message}. Set its synchronous_commit to on`,
           ),
       );
+  }
 }

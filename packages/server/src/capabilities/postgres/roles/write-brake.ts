@@ -23,7 +23,7 @@ import type { RoleParts } from './role-parts.ts';
 
 const READ_ONLY = 'default_transaction_read_only';
 const CANCEL_WRITERS =
-  "select pg_cancel_backend(pid) from pg_stat_activity where backend_type = 'client backend' and backend_xid is not null";
+  "select pg_cancel_backend(pid) from pg_stat_activity where backend_type in ('client backend', 'pg_cron') and backend_xid is not null";
 const HOW_TO_DELETE =
   'To drop or truncate a table now, run SET TRANSACTION READ WRITE first in its transaction.';
 

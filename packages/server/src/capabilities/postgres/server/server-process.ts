@@ -1,6 +1,7 @@
 /** One run of a PostgreSQL server, as a child of this process. */
 
 import type { ChildProcess } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
@@ -9,10 +10,12 @@ import { sleep, UNREF, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { CLEAN_STOP_MS, POLL_MS, PROGRESS_CHECK_MS, QUESTION_MS, STALL_MS } from '../settings/limits.ts';
 import {
   CAPACITIES,
+  defaultsForCron,
   FIXED_PARAMETERS,
   MEMBER_NAME,
   type ServerParameters,
   SLOT_LIMIT,
+  STANDBY_PARAMETERS,
 } from '../settings/settings.ts';
 import {
   int32,
@@ -68,7 +71,11 @@ export class ServerProcess {
   readonly capacities: Readonly<Record<string, number>>;
   /** Resolves to whether the server ended without an error. */
   readonly ended: Promise<boolean>;
+  /** PostgreSQL knows its synchronous standby only by its name. A user's standby or subscriber must not have the same. */
+  readonly tapName = `${MEMBER_NAME}_${randomBytes(4).toString('hex')}`;
   private parameters: ServerParameters;
+  /** They override `parameters` until the server serves as the primary. */
+  private standbyParameters = STANDBY_PARAMETERS;
   private readonly log: ServerLog;
   private readonly logins: LoginTurns;
   private readonly child: ChildProcess;
@@ -83,20 +90,26 @@ export class ServerProcess {
   constructor(directory: ServerDirectory, { parameters, capacitiesMin = {}, printed }: ServerRunOptions) {
     this.directory = directory;
     this.log = new ServerLog(printed, parameters['log_line_prefix']);
-    this.parameters = { ...parameters, log_line_prefix: this.log.prefix, [SLOT_LIMIT]: '-1' };
+    this.parameters = {
+      ...defaultsForCron(parameters),
+      ...parameters,
+      log_line_prefix: this.log.prefix,
+      [SLOT_LIMIT]: '-1',
+    };
     this.capacities = Object.fromEntries(
       Object.entries(CAPACITIES).map(([name, usual]) => [
         name,
-        Math.max(Number(parameters[name] ?? usual), capacitiesMin[name] ?? 0),
+        Math.max(Number(this.parameters[name] ?? usual), capacitiesMin[name] ?? 0),
       ]),
     );
     this.logins = new LoginTurns(this.capacities['max_connections'] ?? 0);
-    directory.configure(this.parameters);
+    this.configure();
     // ALTER SYSTEM would change one member only, until its files are rebuilt.
     directory.writeFile('data/postgresql.auto.conf', '');
     const fixed = {
       ...FIXED_PARAMETERS,
       ...this.capacities,
+      synchronous_standby_names: this.tapName,
       ...(directory.programs.major >= 17 && { allow_alter_system: 'off' }),
     };
     this.child = directory.spawn('postgres', [
@@ -207,8 +220,20 @@ export class ServerProcess {
   /** Runs on with these parameters changed. */
   reload(changed: ServerParameters): void {
     this.parameters = { ...this.parameters, ...changed };
-    this.directory.configure(this.parameters);
+    this.configure();
     this.child.kill('SIGHUP');
+  }
+
+  /** Runs on without the parameters of a standby. It does nothing after its first success. */
+  reloadAsPrimary(): void {
+    if (this.standbyParameters !== STANDBY_PARAMETERS) return;
+    this.directory.configure(this.parameters);
+    this.standbyParameters = {};
+    this.child.kill('SIGHUP');
+  }
+
+  private configure(): void {
+    this.directory.configure({ ...this.parameters, ...this.standbyParameters });
   }
 
   /**

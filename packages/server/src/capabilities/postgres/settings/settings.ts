@@ -63,6 +63,32 @@ export const DEFAULT_PARAMETERS: ServerParameters = {
   max_standby_streaming_delay: '1s',
 };
 
+/**
+ * A standby needs these for the feed from its member. On a primary the same parameters govern subscriptions, so it has the
+ * user's values, or PostgreSQL's.
+ */
+export const STANDBY_PARAMETERS: ServerParameters = {
+  wal_retrieve_retry_interval: '20ms',
+  wal_receiver_timeout: '0',
+  wal_receiver_status_interval: '1s',
+};
+
+/** pg_cron's default for `cron.max_running_jobs` with background workers. */
+const CRON_JOBS = 5;
+
+/**
+ * pg_cron's jobs would log in at localhost without a password, which no member allows. So they run as background workers,
+ * unless the user has chosen another way. Its launcher and its jobs take no worker from queries and subscriptions.
+ */
+export function defaultsForCron(parameters: ServerParameters): ServerParameters {
+  if (!librariesIn(parameters).some((library) => PG_CRON.test(library))) return {};
+  const choice = parameters['cron.use_background_workers'] ?? ('cron.host' in parameters ? 'off' : 'on');
+  if (!/^(on|t|y|1)/i.test(choice)) return {};
+  const jobs = Number(parameters['cron.max_running_jobs']) || CRON_JOBS;
+  const workers = (CAPACITIES['max_worker_processes'] ?? 0) + 1 + jobs;
+  return { 'cron.use_background_workers': 'on', max_worker_processes: String(workers) };
+}
+
 export const WITHOUT_JOBS = { 'cron.launch_active_jobs': 'off' };
 
 /** pg_cron before 1.6 ignores that switch. So it looks for its jobs in a database that has none. */
@@ -86,6 +112,7 @@ export function loadsPglogical(parameters: ServerParameters): boolean {
   return librariesIn(parameters).some((library) => PGLOGICAL.test(library));
 }
 
+const PG_CRON = /\bpg_cron(\.so)?"?\s*$/;
 const PGLOGICAL = /\bpglogical(\.so)?"?\s*$/;
 
 function librariesIn(parameters: ServerParameters): string[] {
@@ -106,12 +133,8 @@ export const FIXED_PARAMETERS: ServerParameters = {
   ssl: 'off',
   full_page_writes: 'on',
   restart_after_crash: 'off',
-  synchronous_standby_names: MEMBER_NAME,
   hot_standby: 'on',
   max_standby_archive_delay: '0',
-  wal_retrieve_retry_interval: '20ms',
-  wal_receiver_timeout: '0',
-  wal_receiver_status_interval: '1s',
   password_encryption: 'scram-sha-256',
   logging_collector: 'off',
   log_destination: 'stderr',
@@ -120,8 +143,9 @@ export const FIXED_PARAMETERS: ServerParameters = {
 };
 
 const MANAGED =
-  /^(fsync$|unix_socket_|recovery_|primary_|archive_|include|restore_command|data_directory|allow_alter_system|(config|hba|ident|external_pid)_file)/;
+  /^(fsync$|synchronous_standby_names|unix_socket_|recovery_|primary_|archive_|include|restore_command|data_directory|allow_alter_system|(config|hba|ident|external_pid)_file)/;
 
+/** A name with a dot belongs to an extension or an application. */
 export function isManagedParameter(name: string): boolean {
-  return Object.hasOwn(FIXED_PARAMETERS, name) || MANAGED.test(name);
+  return Object.hasOwn(FIXED_PARAMETERS, name) || (MANAGED.test(name) && !name.includes('.'));
 }
