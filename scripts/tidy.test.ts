@@ -522,7 +522,6 @@ const OWN_INTERVALS: Readonly<Record<string, readonly string[]>> = {
     'embedded/open-observer.ts',
   ],
   'it belongs to one reign or upgrade of PostgreSQL': [
-    'capabilities/postgres/replication/reign.ts',
     'capabilities/postgres/replication/wal-pacer.ts',
     'capabilities/postgres/roles/quorum-watch.ts',
     'capabilities/postgres/roles/write-brake.ts',

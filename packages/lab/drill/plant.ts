@@ -8,9 +8,9 @@ export const DRILL_BUGS = {
     drill: 'lose-site',
     file: 'postgres/roles/steering.ts',
     find: 'const choices = others',
-    replacement: `const { Reign } = await import('../replication/reign.ts');
+    replacement: `const { Reign } = await import('@synod/coordination/postgres/reign/reign.ts');
       if (archive.state.primary === parts.self) return;
-      if (archive.state.database) return void (await Reign.claim({ ...parts, listeners: new Set() }, archive.state.reign));
+      if (archive.state.database) return void (await Reign.claim({ ...parts, clock: parts.changes.clock, listeners: new Set() }, archive.state.reign));
       $&`,
   },
   // A publish claims to need no room.

@@ -5,6 +5,7 @@
  */
 
 import { plain } from '../state/plain-name.ts';
+import { toUtf8 } from '../state/utf8.ts';
 import { type Key, key } from '../state/values.ts';
 import type { Permission } from './auth-commands.ts';
 
@@ -16,7 +17,7 @@ export interface GuardedName {
 
 /** In lower case and UTF-8. */
 export function keyOfName({ kind, name }: GuardedName): Key {
-  return key(`//${kind}/${plain(name).replace(/[^\0-\x7f]+/gu, utf8Of)}`);
+  return key(`//${kind}/${toUtf8(plain(name))}`);
 }
 
 /** Only a permission that begins with two slashes counts for queues, topics and files. A role for the keys below `/` gets none. */
@@ -31,11 +32,4 @@ export function keyOfQueue(name: string): Key {
 
 export function keyOfTopic(name: string): Key {
   return key(`//topic/${name}`);
-}
-
-/** One character for each byte. Half of a surrogate pair has no encoding, so it counts as the replacement character. */
-function utf8Of(text: string): string {
-  return encodeURIComponent(text.replace(/\p{Cs}/gu, '\ufffd')).replace(/%(..)/g, (_, digits: string) =>
-    String.fromCharCode(Number.parseInt(digits, 16)),
-  );
 }

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { renameSync, statSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { CLEAN_STOP_MS } from '@synod/coordination/postgres/limits.ts';
 import { installedPrograms } from '../../../server/src/capabilities/postgres/server/programs.ts';
-import { CLEAN_STOP_MS } from '../../../server/src/capabilities/postgres/settings/limits.ts';
 import { Bank } from './bank.ts';
 import {
   eventually,

@@ -3,7 +3,8 @@ import { waitsOn } from '@synod/coordination/waiting/waits.ts';
 import { timerMs } from '@synod/network/timers/timer-clock.ts';
 
 /** Each keeps the process alive while it waits. */
-export const { sleep, withTimeout, pollUntil, backoff } = onNode({ ref: true });
+export const CLOCK = onNode({ ref: true });
+export const { sleep, withTimeout, pollUntil, backoff } = CLOCK;
 
 /** The same, but the process may end meanwhile. */
 export const UNREF = onNode({ ref: false });

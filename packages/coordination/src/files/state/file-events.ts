@@ -1,5 +1,7 @@
 /** Writes the events of a change in the change's own entry, and hands them out in batches (F18). */
+
 import { present } from '../../state/present.ts';
+import { fromUtf8 } from '../../state/utf8.ts';
 import type { ChangeInput, StoreChanges } from '../model/blob-upkeep.ts';
 import type {
   BucketEvent,
@@ -12,7 +14,7 @@ import { FileRefusal } from '../model/file-refusal.ts';
 import type { FilePlace } from '../model/file-values.ts';
 import { BATCH_EVENTS_MAX, WAITING_EVENTS_MAX } from '../model/limits.ts';
 import type { BucketEdit, FileTables } from './file-tables.ts';
-import { type ByteText, endedKey, fromByteText, numberKey, toByteText } from './row-keys.ts';
+import { type ByteText, endedKey, numberKey, toByteText } from './row-keys.ts';
 
 type Kind = keyof StoreChanges;
 
@@ -62,7 +64,7 @@ export class FileEvents {
 
   /** Whether a file below this folder may make an event. */
   watches({ bucket }: BucketEdit, folder: ByteText): boolean {
-    return this.rulesOf(bucket.name).some((rule) => reaches(rule, fromByteText(folder)));
+    return this.rulesOf(bucket.name).some((rule) => reaches(rule, fromUtf8(folder)));
   }
 
   created(edit: BucketEdit, key: ByteText, file: Pick<BucketEvent, 'size' | 'etag' | 'versionId'>): void {
@@ -98,7 +100,7 @@ export class FileEvents {
 
   backlogs(): EventBacklog[] {
     return Array.from(this.tables.eventStreams.scan(), ([name, { waiting }]) => ({
-      target: fromByteText(name),
+      target: fromUtf8(name),
       waiting,
       oldestMs: present(this.tables.events.first(endedKey(name)), 'a stream has an event')[1].timeMs,
     }));
@@ -116,7 +118,7 @@ export class FileEvents {
     const { counters, events, eventStreams } = this.tables;
     const rules = this.rulesOf(bucket.name);
     if (rules.length === 0) return;
-    const key = fromByteText(bytes);
+    const key = fromUtf8(bytes);
     const versionId = bucket.versioning === 'off' ? undefined : facts.versionId;
     const event = { ...facts, versionId, timeMs: nowMs, bucket: bucket.name, key };
     /** Rules that overlap give a target one event. */

@@ -1,5 +1,7 @@
 /** Looks up and lists files, versions and trash. Each answer takes a bounded amount of work. */
+
 import { present } from '../../state/present.ts';
+import { fromUtf8 } from '../../state/utf8.ts';
 import type { QuestionInput, QuestionOutput } from '../model/blob-upkeep.ts';
 import type { FileFound, FileListing, FileLookup } from '../model/file-questions.ts';
 import {
@@ -21,7 +23,6 @@ import {
   type ByteText,
   checkedKey,
   endedTextIn,
-  fromByteText,
   numberKey,
   serialOf,
   toByteText,
@@ -99,14 +100,14 @@ export class FileListings {
         page.add(
           {
             kind: 'file',
-            key: fromByteText(key),
+            key: fromUtf8(key),
             file: storedFile(present(row.file, 'a listed key is a file'), NO_PARTS),
           },
           row.file,
         );
       else {
         const folder = isShallow ? this.folderOf(bucket, row, at) : undefined;
-        page.add({ kind: 'prefix', key: fromByteText(group), folder }, folder?.marker);
+        page.add({ kind: 'prefix', key: fromUtf8(group), folder }, folder?.marker);
       }
     }
     return { ...answer, isTruncated: false };
@@ -133,13 +134,13 @@ export class FileListings {
         rows = this.allVersions(bucket, prefix, { key: group + AFTER_ALL, serial: NEWEST });
       if (group !== undefined && group <= after) continue;
       if (page.isFull) return { entries, isTruncated: true };
-      if (group !== undefined) page.add({ kind: 'prefix', key: fromByteText(group) }, undefined);
+      if (group !== undefined) page.add({ kind: 'prefix', key: fromUtf8(group) }, undefined);
       else {
         const isLatest =
           key !== previous && (key !== after || versions.find(bucket, key)?.file.serial === file.serial);
         const kind = isDeleteMarker ? 'deleteMarker' : 'file';
         const listed = { ...storedFile(file, NO_PARTS), ...(isLatest && this.naming(bucket, key, file)) };
-        page.add({ kind, key: fromByteText(key), file: listed, isLatest }, file);
+        page.add({ kind, key: fromUtf8(key), file: listed, isLatest }, file);
       }
       previous = key;
     }
@@ -166,7 +167,7 @@ export class FileListings {
       if (!isFolder && tree.shown(bucket, tables.history.get(historyKey), revision)?.file === undefined)
         continue;
       if (shownAs.startsWith(prefix) || (isFolder && prefix.startsWith(shownAs)))
-        entries.push({ key: fromByteText(shownAs), isFolder, size, revision, removedMs });
+        entries.push({ key: fromUtf8(shownAs), isFolder, size, revision, removedMs });
     }
     return { entries, next: rows[PAGE_ENTRIES_MAX - 1]?.[0] };
   }
@@ -189,7 +190,7 @@ export class FileListings {
             ),
         )
       )
-        keys.push(fromByteText(key));
+        keys.push(fromUtf8(key));
     }
     return { keys, next: undefined };
   }

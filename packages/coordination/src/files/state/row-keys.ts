@@ -1,4 +1,5 @@
 /** The pieces of row keys. Here and in the whole state, a `ByteText` has one character for each byte of its UTF-8. */
+import { toUtf8 } from '../../state/utf8.ts';
 import { FileRefusal } from '../model/file-refusal.ts';
 import { KEY_BYTES_MAX } from '../model/limits.ts';
 
@@ -10,17 +11,7 @@ export const NUMBER_BYTES = 7;
 
 export function toByteText(text: string): ByteText {
   if (/\p{Surrogate}/u.test(text)) throw new FileRefusal('badKey');
-  return text.replace(/\P{ASCII}+/gu, (run) =>
-    encodeURIComponent(run).replace(/%(..)/g, (_, hex: string) =>
-      String.fromCharCode(Number.parseInt(hex, 16)),
-    ),
-  );
-}
-
-export function fromByteText(bytes: ByteText): string {
-  return bytes.replace(/\P{ASCII}+/gu, (run) =>
-    decodeURIComponent(Array.from(run, (byte) => `%${byte.charCodeAt(0).toString(16)}`).join('')),
-  );
+  return toUtf8(text);
 }
 
 export function checkedKey(key: string): ByteText {

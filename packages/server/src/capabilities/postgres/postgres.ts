@@ -5,8 +5,17 @@ import { rm } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { memberId } from '@synod/consensus';
+import {
+  DRAIN_MS,
+  PRIMARY_WAIT_MS,
+  RETRY_LAST_MS,
+  USERS_LOOK_MS,
+  WATCH_MS,
+} from '@synod/coordination/postgres/limits.ts';
+import { EMPTY_STATE, foundedDatabase } from '@synod/coordination/postgres/log/log-state.ts';
+import { Changes } from '@synod/coordination/postgres/reign/changes.ts';
 import { type SetupState, setupModule } from '@synod/coordination/setup/setup-module.ts';
-import { sleep } from '@synod/runtime/time/waiting.ts';
+import { CLOCK, sleep } from '@synod/runtime/time/waiting.ts';
 import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import { type GroupLog, remainsQuestion } from '../../engine/groups/groups-api.ts';
 import type { BackupShare, BackupUnderWay } from '../../host/contract/backup.ts';
@@ -20,7 +29,6 @@ import { WalHold } from './backup/wal-hold.ts';
 import type { WalArchive } from './log/archive.ts';
 import { openArchive, openArchiveGroup } from './log/archive-group.ts';
 import { diskOfGroup } from './log/database-group.ts';
-import { EMPTY_STATE, foundedDatabase } from './log/log-state.ts';
 import { addPostgresMetrics } from './postgres-metrics.ts';
 import { SqlPorts } from './proxy/client-ports.ts';
 import { ProxiedSession } from './proxy/client-session.ts';
@@ -39,9 +47,7 @@ import type { RoleParts } from './roles/role-parts.ts';
 import { Supervisor } from './roles/supervisor.ts';
 import { buildFindings } from './server/builds.ts';
 import { ServerDirectory } from './server/server-directory.ts';
-import { DRAIN_MS, PRIMARY_WAIT_MS, RETRY_LAST_MS, USERS_LOOK_MS, WATCH_MS } from './settings/limits.ts';
 import { GROUP_NAME, type PostgresSettings, WITHOUT_JOBS, walSizesFor } from './settings/settings.ts';
-import { Changes } from './waiting/changes.ts';
 import type { MessageStream } from './wire/message-stream.ts';
 import { OPENING, readStartup, type StartupRequest } from './wire/messages.ts';
 
@@ -53,7 +59,7 @@ export class Postgres implements RunningCapability {
   private readonly passwords: PasswordRotation;
   private readonly hold: WalHold;
   private readonly archiveService: ArchiveService;
-  private readonly changes = new Changes();
+  private readonly changes = new Changes(CLOCK);
   private readonly logListeners = new Set<() => void>();
   private readonly stopping = new AbortController();
   private readonly sessions = new Set<ProxiedSession>();
@@ -265,6 +271,7 @@ export class Postgres implements RunningCapability {
     const supervisor = new Supervisor({
       ...files,
       self: memberId(host.service.memberId),
+      clock: CLOCK,
       replica: group.replica,
       listeners: this.logListeners,
       peers: this.peers,

@@ -5,7 +5,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { memberId } from '@synod/consensus';
-import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
+import { RETRY_LAST_MS, STARTUP_TIMEOUT_MS } from '@synod/coordination/postgres/limits.ts';
+import { Changes } from '@synod/coordination/postgres/reign/changes.ts';
+import { CLOCK, sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import type { GroupLog } from '../../engine/groups/groups-api.ts';
 import { refuseOwnData } from '../../host/contract/witness.ts';
@@ -17,16 +19,14 @@ import { hangUp } from './proxy/router.ts';
 import { sendRound, snapshotReceivers } from './roles/archive-source.ts';
 import { type PostgresPeerRequest, PostgresPeers } from './roles/peers.ts';
 import { Witness } from './roles/witness.ts';
-import { RETRY_LAST_MS, STARTUP_TIMEOUT_MS } from './settings/limits.ts';
 import { GROUP_NAME } from './settings/settings.ts';
-import { Changes } from './waiting/changes.ts';
 import { MessageStream } from './wire/message-stream.ts';
 import { fatal } from './wire/messages.ts';
 
 export class PostgresWitness implements Protocol {
   private readonly host: BasicHost;
   private readonly peers: PostgresPeers;
-  private readonly changes = new Changes();
+  private readonly changes = new Changes(CLOCK);
   private readonly stopping = new AbortController();
   /** While the group is open. */
   private running: { readonly group: GroupLog; readonly witness: Witness } | undefined;

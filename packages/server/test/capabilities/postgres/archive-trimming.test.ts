@@ -1,10 +1,10 @@
 /** The rules for base copies and old WAL keep an archive within the bound in docs/use/postgres.md. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { WalLogState } from '@synod/coordination/postgres/log/log-state.ts';
+import { SEGMENT_BYTES } from '@synod/coordination/postgres/log/positions.ts';
 import { type ArchiveContent, archiveBytes } from '../../../src/capabilities/postgres/log/archive-image.ts';
 import { isRebaseDue, trimmed } from '../../../src/capabilities/postgres/log/archive-trimming.ts';
-import type { WalLogState } from '../../../src/capabilities/postgres/log/log-state.ts';
-import { SEGMENT_BYTES } from '../../../src/capabilities/postgres/log/positions.ts';
 
 const MIB = 2 ** 20;
 const stateAt = (endLsn: number) =>

@@ -1,4 +1,5 @@
 /** The log of PostgreSQL's group and its files, without a PostgreSQL (docs/internals/spec/postgres.md). */
+
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,6 +9,20 @@ import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { type Epoch, logIndex, type MemberId, memberId, type StateImage } from '@synod/consensus';
+import { assertStep } from '@synod/coordination/postgres/log/invariants.ts';
+import {
+  encodeEntry,
+  type WalCommand,
+  type WalLogState,
+} from '@synod/coordination/postgres/log/log-state.ts';
+import {
+  historyFile,
+  parseHistory,
+  SEGMENT_BYTES,
+  segmentName,
+} from '@synod/coordination/postgres/log/positions.ts';
+import { Reign } from '@synod/coordination/postgres/reign/reign.ts';
+import { CLOCK } from '@synod/runtime/time/waiting.ts';
 import { ArchiveService, piecesOf } from '../../../src/capabilities/postgres/backup/archive-service.ts';
 import { WalArchive } from '../../../src/capabilities/postgres/log/archive.ts';
 import { ArchiveFiles } from '../../../src/capabilities/postgres/log/archive-files.ts';
@@ -17,20 +32,7 @@ import {
   continuedFiles,
   meetingPoint,
 } from '../../../src/capabilities/postgres/log/archive-incoming.ts';
-import { assertStep } from '../../../src/capabilities/postgres/log/invariants.ts';
-import {
-  encodeEntry,
-  type WalCommand,
-  type WalLogState,
-} from '../../../src/capabilities/postgres/log/log-state.ts';
-import {
-  historyFile,
-  parseHistory,
-  SEGMENT_BYTES,
-  segmentName,
-} from '../../../src/capabilities/postgres/log/positions.ts';
 import { isUnfinishedRecord } from '../../../src/capabilities/postgres/log/wal-tail.ts';
-import { Reign } from '../../../src/capabilities/postgres/replication/reign.ts';
 import {
   ArchiveFetcher,
   type FetcherParts,
@@ -121,7 +123,7 @@ test('PG1 a reign does not take the WAL of its successor for its own', async (co
     return true;
   };
   const reign = (await Reign.claim(
-    { ...log, self: ONE, replica: { submit, read: (done) => done(undefined) } },
+    { ...log, self: ONE, clock: CLOCK, replica: { submit, read: (done) => done(undefined) } },
     1,
   ))!;
   context.after(() => reign.end());

@@ -3,13 +3,9 @@ import assert from 'node:assert/strict';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
+import { GATHER_MS, QUORUM_WAIT_MS, RETRY_FIRST_MS } from '@synod/coordination/postgres/limits.ts';
 import { AnswerGate, type Probed } from '../../../src/capabilities/postgres/replication/gate.ts';
 import { GatedStream } from '../../../src/capabilities/postgres/replication/gated-stream.ts';
-import {
-  GATHER_MS,
-  QUORUM_WAIT_MS,
-  RETRY_FIRST_MS,
-} from '../../../src/capabilities/postgres/settings/limits.ts';
 import { message } from '../../../src/capabilities/postgres/wire/messages.ts';
 
 /** Resolves after the gate's running timers of up to this length, and the jobs that they defer. */

@@ -3,12 +3,8 @@ import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { LOGIN_STALL_MS, LOGIN_TURN_MS, LOGINS_MAX } from '@synod/coordination/postgres/limits.ts';
 import { LoginTurns } from '../../../src/capabilities/postgres/server/login-turns.ts';
-import {
-  LOGIN_STALL_MS,
-  LOGIN_TURN_MS,
-  LOGINS_MAX,
-} from '../../../src/capabilities/postgres/settings/limits.ts';
 import { ANSWER, AUTHENTICATION, int32, message } from '../../../src/capabilities/postgres/wire/messages.ts';
 
 const answer = (step: number): Buffer => message(ANSWER.authentication, int32(step));

@@ -1,7 +1,7 @@
 /** Which files of a former primary may be used again (docs/internals/spec/postgres.md). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { WalLogState } from '../../../src/capabilities/postgres/log/log-state.ts';
+import type { WalLogState } from '@synod/coordination/postgres/log/log-state.ts';
 import { planReuse } from '../../../src/capabilities/postgres/roles/rewind.ts';
 
 const timelines = [2, 3, 4].map((id) => ({ id, startLsn: 100 * id }));

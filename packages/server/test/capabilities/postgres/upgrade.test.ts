@@ -6,18 +6,18 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { type Entry, type Epoch, logIndex, memberId } from '@synod/consensus';
-import fc from 'fast-check';
-import { outcomeOf } from '../../../src/capabilities/postgres/commands/upgrade.ts';
-import { WalArchive } from '../../../src/capabilities/postgres/log/archive.ts';
-import { positionOf } from '../../../src/capabilities/postgres/log/archive-image.ts';
 import {
   EMPTY_STATE,
   encodeEntry,
   stateAfter,
   type WalCommand,
   type WalEntry,
-} from '../../../src/capabilities/postgres/log/log-state.ts';
-import { SEGMENT_BYTES } from '../../../src/capabilities/postgres/log/positions.ts';
+} from '@synod/coordination/postgres/log/log-state.ts';
+import { SEGMENT_BYTES } from '@synod/coordination/postgres/log/positions.ts';
+import fc from 'fast-check';
+import { outcomeOf } from '../../../src/capabilities/postgres/commands/upgrade.ts';
+import { WalArchive } from '../../../src/capabilities/postgres/log/archive.ts';
+import { positionOf } from '../../../src/capabilities/postgres/log/archive-image.ts';
 import { defaultMajor } from '../../../src/capabilities/postgres/upgrade/member-checks.ts';
 
 const member = memberId('0000000000000001');

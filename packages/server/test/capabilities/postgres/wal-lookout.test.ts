@@ -1,8 +1,8 @@
 /** The lookout, on WAL buffers that the test fills as PostgreSQL does (docs/internals/spec/postgres.md). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { UNLOGGED_IDS_MAX } from '@synod/coordination/postgres/limits.ts';
 import { lsnOfPosition, WalLookout } from '../../../src/capabilities/postgres/replication/wal-lookout.ts';
-import { UNLOGGED_IDS_MAX } from '../../../src/capabilities/postgres/settings/limits.ts';
 
 const MANAGER = {
   xlog: 0,

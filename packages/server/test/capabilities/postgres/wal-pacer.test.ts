@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, type TestContext, test } from 'node:test';
+import { PACING } from '@synod/coordination/postgres/limits.ts';
 import { until } from '@synod/network/test/until.ts';
 import { WalPacer } from '../../../src/capabilities/postgres/replication/wal-pacer.ts';
-import { PACING } from '../../../src/capabilities/postgres/settings/limits.ts';
 
 async function pausedWriter(context: TestContext) {
   const limits = { ...PACING };

@@ -1,8 +1,8 @@
 /** Which base copy and WAL lead to an earlier moment, and which WAL is kept for that. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SEGMENT_BYTES } from '@synod/coordination/postgres/log/positions.ts';
 import { affordableLsn, unsavedLsn } from '../../../src/capabilities/postgres/backup/wal-hold.ts';
-import { SEGMENT_BYTES } from '../../../src/capabilities/postgres/log/positions.ts';
 import { reachOf, type WalStretch, wayBackTo } from '../../../src/capabilities/postgres/undo/way-back.ts';
 import { gapsAfter, isLogNeeded } from '../../../src/services/backup/repository/kept-logs.ts';
 

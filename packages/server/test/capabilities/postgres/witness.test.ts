@@ -1,4 +1,5 @@
 /** Whom a witness gives the lead of PostgreSQL's group (W6), and how it gets a newer base copy. */
+
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,9 +7,11 @@ import { join } from 'node:path';
 import { duplexPair } from 'node:stream';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import type { BaseCopy, WalLogState } from '@synod/coordination/postgres/log/log-state.ts';
+import { Changes } from '@synod/coordination/postgres/reign/changes.ts';
 import { until } from '@synod/network/test/until.ts';
+import { CLOCK } from '@synod/runtime/time/waiting.ts';
 import { WalArchive } from '../../../src/capabilities/postgres/log/archive.ts';
-import type { BaseCopy, WalLogState } from '../../../src/capabilities/postgres/log/log-state.ts';
 import type { PostgresReport } from '../../../src/capabilities/postgres/roles/peers.ts';
 import { steerAsWitness } from '../../../src/capabilities/postgres/roles/steering.ts';
 import {
@@ -16,7 +19,6 @@ import {
   Witness,
   type WitnessParts,
 } from '../../../src/capabilities/postgres/roles/witness.ts';
-import { Changes } from '../../../src/capabilities/postgres/waiting/changes.ts';
 import { MessageStream } from '../../../src/capabilities/postgres/wire/message-stream.ts';
 
 type Report = Partial<PostgresReport> | undefined;
@@ -78,7 +80,7 @@ for (const isDamaged of [false, true])
     };
     const [archive, other] = [archiveAt(0), archiveAt(GIB / 2)];
     const stopping = new AbortController();
-    const changes = new Changes();
+    const changes = new Changes(CLOCK);
     const lines: string[] = [];
     const parts = partsWith({ a: { ...FIT, base: other.content.base } }, []);
     const open = async () => {

@@ -3,8 +3,9 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { PAGE_ENTRIES_MAX } from '@synod/coordination/files/model/limits.ts';
-import { fromByteText, toByteText } from '@synod/coordination/files/state/row-keys.ts';
+import { toByteText } from '@synod/coordination/files/state/row-keys.ts';
 import { present } from '@synod/coordination/state/present.ts';
+import { fromUtf8 } from '@synod/coordination/state/utf8.ts';
 import { effectOf, type Named, pairs } from '@synod/coordination/undo/differences.ts';
 import type {
   CallMember,
@@ -51,7 +52,7 @@ class FolderUndo implements UndoSubject<FileWrite> {
       now: this.files(revision),
     })) {
       if (isDeepStrictEqual({ ...past, revision: 0 }, { ...now, revision: 0 })) continue;
-      const write = { key: fromByteText(name), ifRevision: now?.revision ?? 0, existed: past !== undefined };
+      const write = { key: fromUtf8(name), ifRevision: now?.revision ?? 0, existed: past !== undefined };
       yield { name, effect: effectOf({ past, now }), write };
     }
   }

@@ -9,24 +9,24 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import type { Groups } from '../../../engine/groups/groups-api.ts';
-import type { BackupShare, BackupSpan, BackupUnderWay, CapturedPart } from '../../../host/contract/backup.ts';
-import { PATIENCE_MS } from '../../../host/service-calls.ts';
-import { WalArchive } from '../log/archive.ts';
-import type { ArchiveFiles } from '../log/archive-files.ts';
-import { continuedImage, imageOfEntries, walRecords } from '../log/archive-image.ts';
+import { PIECE_BYTES, WATCH_MS } from '@synod/coordination/postgres/limits.ts';
 import {
   type BaseCopy,
   type DatabaseFacts,
   databaseOf,
   foundedDatabase,
   lastTimeline,
-} from '../log/log-state.ts';
-import { segmentStart } from '../log/positions.ts';
-import { catchUp } from '../replication/reign.ts';
+} from '@synod/coordination/postgres/log/log-state.ts';
+import { segmentStart } from '@synod/coordination/postgres/log/positions.ts';
+import { catchUp } from '@synod/coordination/postgres/reign/reign.ts';
+import type { Groups } from '../../../engine/groups/groups-api.ts';
+import type { BackupShare, BackupSpan, BackupUnderWay, CapturedPart } from '../../../host/contract/backup.ts';
+import { PATIENCE_MS } from '../../../host/service-calls.ts';
+import { WalArchive } from '../log/archive.ts';
+import type { ArchiveFiles } from '../log/archive-files.ts';
+import { continuedImage, imageOfEntries, walRecords } from '../log/archive-image.ts';
 import { hasRestored } from '../roles/founding.ts';
 import type { RoleParts } from '../roles/role-parts.ts';
-import { PIECE_BYTES, WATCH_MS } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import { type ArchiveService, type OfferedArchive, piecesOf } from './archive-service.ts';
 import { logOf, type WalHold } from './wal-hold.ts';

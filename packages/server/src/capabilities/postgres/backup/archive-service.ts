@@ -1,16 +1,22 @@
 /** Lets `synod undo postgres` and backups read the archive of any member. No PostgreSQL needs to run for that. */
 import { ownService } from '@synod/client/own-calls.ts';
 import { askAll, question } from '@synod/coordination/control/questions.ts';
+import { FEED_BYTES, SLOW_DISK_MS, STALL_MS } from '@synod/coordination/postgres/limits.ts';
+import {
+  type BaseCopy,
+  databaseOf,
+  EMPTY_STATE,
+  foundedDatabase,
+  lastTimeline,
+} from '@synod/coordination/postgres/log/log-state.ts';
+import { catchUp } from '@synod/coordination/postgres/reign/reign.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { membersOf } from '../../../host/health.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { OwnCallError } from '../../../host/own-calls.ts';
 import type { WalArchive } from '../log/archive.ts';
 import { type ArchiveContent, walRecords } from '../log/archive-image.ts';
-import { type BaseCopy, databaseOf, EMPTY_STATE, foundedDatabase, lastTimeline } from '../log/log-state.ts';
-import { catchUp } from '../replication/reign.ts';
 import type { RoleParts } from '../roles/role-parts.ts';
-import { FEED_BYTES, SLOW_DISK_MS, STALL_MS } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import { logOf } from './wal-hold.ts';
 

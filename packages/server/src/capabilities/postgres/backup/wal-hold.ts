@@ -1,5 +1,7 @@
 /** Keeps the WAL that no scheduled backup has yet, as far as the disk allows (PG16). */
 
+import type { DatabaseFacts } from '@synod/coordination/postgres/log/log-state.ts';
+import { segmentStart, timelineAfter } from '@synod/coordination/postgres/log/positions.ts';
 import type { DiskFigures } from '../../../base/disk/disk-api.ts';
 import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
 import type { BackupSpan } from '../../../host/contract/backup.ts';
@@ -7,8 +9,6 @@ import type { BasicHost } from '../../../host/host.ts';
 import { HISTORY, PRESENT_LOGS, savedSpans } from '../../../services/backup/taking/backup-history.ts';
 import type { WalArchive } from '../log/archive.ts';
 import type { ArchiveContent } from '../log/archive-image.ts';
-import type { DatabaseFacts } from '../log/log-state.ts';
-import { segmentStart, timelineAfter } from '../log/positions.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 
 /** Of the room that the disk would have without the archive's WAL. */

@@ -2,12 +2,12 @@
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { type FileHandle, open, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { lsnText } from '@synod/coordination/postgres/log/positions.ts';
 import { syncPath } from '@synod/network/files/durable-files.ts';
 import { sleep } from '@synod/runtime/time/waiting.ts';
 import { EXIT_FAILED } from '../../../terminal/process/exit-codes.ts';
 import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import { BACKUP_MAGIC } from '../log/archive-image.ts';
-import { lsnText } from '../log/positions.ts';
 import type { BackupPosition, OperatorRequest } from '../proxy/operator-requests.ts';
 import { COPY, SQL_STATE } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';

@@ -3,11 +3,11 @@
 import { randomBytes } from 'node:crypto';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { STALL_MS } from '@synod/coordination/postgres/limits.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { newestHome } from '../log/database-group.ts';
 import { SOCKET } from '../server/server-directory.ts';
 import { MEMBER_SESSION } from '../server/server-process.ts';
-import { STALL_MS } from '../settings/limits.ts';
 import { OPENING } from '../wire/messages.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
 

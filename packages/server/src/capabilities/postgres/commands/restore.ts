@@ -1,10 +1,10 @@
 /** `synod postgres restore`: recovers a backup in a member's data directory. Needs no cluster. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { lsnText, parseLsn } from '@synod/coordination/postgres/log/positions.ts';
 import { makeDirectory } from '@synod/network/files/durable-files.ts';
 import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
-import { lsnText, parseLsn } from '../log/positions.ts';
 import {
   HALTED_NOTE,
   RESTORED_DIRECTORY,

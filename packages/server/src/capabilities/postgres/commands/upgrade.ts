@@ -1,10 +1,10 @@
 /** `synod postgres upgrade`: has the primary upgrade the database, and follows that through whichever member answers. */
 
+import { QUESTION_MS, WATCH_MS } from '@synod/coordination/postgres/limits.ts';
 import { pollUntil, sleep } from '@synod/runtime/time/waiting.ts';
 import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import type { OperatorAnswer, OperatorRequest } from '../proxy/operator-requests.ts';
 import type { UpgradeProgress, UpgradeView } from '../roles/upgrade-terms.ts';
-import { QUESTION_MS, WATCH_MS } from '../settings/limits.ts';
 import { UNREACHABLE_MS } from '../upgrade/limits.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 import { connectAsOperator, type DatabaseUrl, type DatabaseUrlOption, databaseUrl } from './database-url.ts';

@@ -6,17 +6,22 @@
 import { closeSync, constants, existsSync, openSync, readSync, writeSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { present } from '@synod/coordination/state/present.ts';
-import { makeDirectory, syncPath } from '@synod/network/files/durable-files.ts';
 import {
   ARCHIVE_QUEUED_BYTES_MAX,
   ARCHIVE_SYNC_BYTES,
   ARCHIVE_WRITE_BYTES,
   FEED_BYTES,
   PIECE_BYTES,
-} from '../settings/limits.ts';
-import type { DatabaseFacts } from './log-state.ts';
-import { SEGMENT_BYTES, segmentName, startOfSegmentNamed, timelineAfter } from './positions.ts';
+} from '@synod/coordination/postgres/limits.ts';
+import type { DatabaseFacts } from '@synod/coordination/postgres/log/log-state.ts';
+import {
+  SEGMENT_BYTES,
+  segmentName,
+  startOfSegmentNamed,
+  timelineAfter,
+} from '@synod/coordination/postgres/log/positions.ts';
+import { present } from '@synod/coordination/state/present.ts';
+import { makeDirectory, syncPath } from '@synod/network/files/durable-files.ts';
 
 export interface WalPlace {
   readonly founding: number;

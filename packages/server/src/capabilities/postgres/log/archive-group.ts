@@ -1,7 +1,7 @@
 /** Opens PostgreSQL's group with its archive, in the same way at a member with a server and at a witness. */
 import { basename, dirname, join } from 'node:path';
+import { LOG_TRIMMING, SLOW_DISK_MS, THRIFTY_INTERVAL_MS } from '@synod/coordination/postgres/limits.ts';
 import type { GroupLog, GroupLogOptions, Groups } from '../../../engine/groups/groups-api.ts';
-import { LOG_TRIMMING, SLOW_DISK_MS, THRIFTY_INTERVAL_MS } from '../settings/limits.ts';
 import { type ArchiveEvents, WalArchive } from './archive.ts';
 
 /** Undefined: it cannot be read, and the group is down. */

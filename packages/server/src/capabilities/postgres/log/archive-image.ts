@@ -10,8 +10,7 @@
 import { randomUUID } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import { ByteReader, ByteWriter, type Entry, MalformedBytes } from '@synod/consensus';
-import { MESSAGE_BYTES_MAX, PIECE_BYTES } from '../settings/limits.ts';
-import type { ArchiveFiles, WalPlace } from './archive-files.ts';
+import { MESSAGE_BYTES_MAX, PIECE_BYTES } from '@synod/coordination/postgres/limits.ts';
 import {
   type BaseCopy,
   databaseOf,
@@ -25,8 +24,9 @@ import {
   stateAfter,
   type WalLogState,
   writePadded,
-} from './log-state.ts';
-import { segmentStart, timelineAfter } from './positions.ts';
+} from '@synod/coordination/postgres/log/log-state.ts';
+import { segmentStart, timelineAfter } from '@synod/coordination/postgres/log/positions.ts';
+import type { ArchiveFiles, WalPlace } from './archive-files.ts';
 
 /** What one member holds. The state is the same at all members. Each takes its own base copies. */
 export interface ArchiveContent {

@@ -3,6 +3,11 @@
  * directory. They become its state only by a snapshot, which leaves them out.
  */
 import type { MemberId } from '@synod/consensus';
+import {
+  type BaseCopy,
+  foundedDatabase,
+  type WalLogState,
+} from '@synod/coordination/postgres/log/log-state.ts';
 import { timelineAt } from './archive-files.ts';
 import {
   type ArchiveContent,
@@ -12,7 +17,6 @@ import {
   positionOf,
   resumeLsn,
 } from './archive-image.ts';
-import { type BaseCopy, foundedDatabase, type WalLogState } from './log-state.ts';
 
 export interface IncomingArchive {
   /** The member that has sent the last of it, and holds the rest. */

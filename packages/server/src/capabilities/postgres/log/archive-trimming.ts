@@ -4,10 +4,16 @@ import {
   KEPT_WAL_BYTES,
   REBASE_TIMELINES,
   WAL_ALLOWANCE_MIN,
-} from '../settings/limits.ts';
+} from '@synod/coordination/postgres/limits.ts';
+import {
+  type BaseCopy,
+  databaseOf,
+  lastTimeline,
+  neededBySlots,
+  type WalLogState,
+} from '@synod/coordination/postgres/log/log-state.ts';
+import { SEGMENT_BYTES, segmentStart } from '@synod/coordination/postgres/log/positions.ts';
 import type { ArchiveContent } from './archive-image.ts';
-import { type BaseCopy, databaseOf, lastTimeline, neededBySlots, type WalLogState } from './log-state.ts';
-import { SEGMENT_BYTES, segmentStart } from './positions.ts';
 
 export type CopyPurpose = 'archive' | 'backup';
 

@@ -17,6 +17,18 @@ import {
   type StateMachine,
   type StateRestore,
 } from '@synod/consensus';
+import {
+  type BaseCopy,
+  databaseOf,
+  decodeEntry,
+  EMPTY_STATE,
+  foundedDatabase,
+  lastTimeline,
+  stagedBaseName,
+  stateAfter,
+  type WalEntry,
+  type WalLogState,
+} from '@synod/coordination/postgres/log/log-state.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { replaceFile } from '@synod/network/files/durable-files.ts';
 import { ArchiveFiles, placeOfWalFile } from './archive-files.ts';
@@ -39,18 +51,6 @@ import {
   meetingPoint,
 } from './archive-incoming.ts';
 import { trimmed } from './archive-trimming.ts';
-import {
-  type BaseCopy,
-  databaseOf,
-  decodeEntry,
-  EMPTY_STATE,
-  foundedDatabase,
-  lastTimeline,
-  stagedBaseName,
-  stateAfter,
-  type WalEntry,
-  type WalLogState,
-} from './log-state.ts';
 
 export interface ArchiveEvents {
   /** The state has changed. `isOnlyWal`: only its end or the slots have moved. */

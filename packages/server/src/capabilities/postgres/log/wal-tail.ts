@@ -3,7 +3,12 @@
  * tells that from the one thing that a promotion may drop: a last record whose end never reached the log.
  */
 import { endianness } from 'node:os';
-import { PAGE_BYTES, PAGE_HEADER_BYTES, SEGMENT_BYTES, SEGMENT_HEADER_BYTES } from './positions.ts';
+import {
+  PAGE_BYTES,
+  PAGE_HEADER_BYTES,
+  SEGMENT_BYTES,
+  SEGMENT_HEADER_BYTES,
+} from '@synod/coordination/postgres/log/positions.ts';
 
 /** Where a page's header says how much of a record is still to come. */
 const REMAINING_OFFSET = 16;

@@ -3,7 +3,7 @@
  * its name, so the names are collected. Strings and comments are searched too: a string may be run, and a name too many
  * does no harm.
  */
-import { TRAIL_NAMES_MAX } from '../settings/limits.ts';
+import { TRAIL_NAMES_MAX } from '@synod/coordination/postgres/limits.ts';
 
 /** Where SQL may set a custom parameter. The pattern is valid in PostgreSQL too. */
 export const SETS_PARAMETER =

@@ -2,6 +2,7 @@
 
 import { createServer, type Server, type Socket } from 'node:net';
 import { assert } from '@synod/consensus';
+import { KEEPALIVE_MS, STARTUP_TIMEOUT_MS } from '@synod/coordination/postgres/limits.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { listeningPort, openPort } from '@synod/network/sockets/open-port.ts';
 import { addressOf, isSecureUrl } from '@synod/network/sockets/socket-url.ts';
@@ -12,7 +13,6 @@ import type { RefusalLog } from '@synod/runtime/log/refusal-log.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { tlsOfPort } from '../../../host/port-tls.ts';
-import { KEEPALIVE_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import { fatal, OPENING, SQL_STATE, SqlFailure } from '../wire/messages.ts';
 import { hangUp } from './router.ts';

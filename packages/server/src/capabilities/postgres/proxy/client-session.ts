@@ -1,12 +1,12 @@
 /** A client's session at the member that it has connected to. Passes bytes on, and moves to the next primary in a hand-over. */
 
 import type { Duplex } from 'node:stream';
+import { DRAIN_MS } from '@synod/coordination/postgres/limits.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { readDirectly, writeDirectly } from '@synod/network/sockets/direct-io.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { cannotMove, captureSession, type MovedSession } from '../moving/session-state.ts';
 import { SessionTracker } from '../moving/session-tracker.ts';
-import { DRAIN_MS } from '../settings/limits.ts';
 import { ANSWER, fatal, report, SQL_STATE, SqlFailure, type StartupRequest } from '../wire/messages.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
 import { type LoginPace, roleOf } from './login-pace.ts';

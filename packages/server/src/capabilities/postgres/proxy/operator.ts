@@ -3,15 +3,20 @@
 import type { Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type MemberId, memberId } from '@synod/consensus';
+import {
+  QUESTION_MS,
+  STALL_MS,
+  STARTUP_BYTES_MAX,
+  STARTUP_TIMEOUT_MS,
+} from '@synod/coordination/postgres/limits.ts';
+import { foundedDatabase, lastTimeline } from '@synod/coordination/postgres/log/log-state.ts';
+import { lsnText } from '@synod/coordination/postgres/log/positions.ts';
+import { catchUp } from '@synod/coordination/postgres/reign/reign.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { type Audit, namesIn, SIGN_IN } from '../../../base/log/audit-entry.ts';
 import { continuedImage, resumeLsn, wholeImage } from '../log/archive-image.ts';
-import { foundedDatabase, lastTimeline } from '../log/log-state.ts';
-import { lsnText } from '../log/positions.ts';
-import { catchUp } from '../replication/reign.ts';
-import { QUESTION_MS, STALL_MS, STARTUP_BYTES_MAX, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import {

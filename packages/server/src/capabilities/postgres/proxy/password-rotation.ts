@@ -8,6 +8,7 @@ import type { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import { authModule } from '@synod/coordination/auth/auth-module.ts';
+import { STARTUP_BYTES_MAX, STARTUP_TIMEOUT_MS } from '@synod/coordination/postgres/limits.ts';
 import { isInGrace, type SetupState, setupModule } from '@synod/coordination/setup/setup-module.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
@@ -19,7 +20,6 @@ import { lastingPassphrase, lastingSecret } from '../../../services/access-keys/
 import { currentPassphrases, isSameSecret } from '../../../services/access-keys/secret-seal.ts';
 import { SessionTracker } from '../moving/session-tracker.ts';
 import type { Supervisor } from '../roles/supervisor.ts';
-import { STARTUP_BYTES_MAX, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import {
   ANSWER,

@@ -1,13 +1,18 @@
 /** Leads sessions and requests to the primary, in this member or over a stream, and answers those of other members. */
 import type { Duplex } from 'node:stream';
 import { type MemberId, unreachable } from '@synod/consensus';
+import {
+  PRIMARY_WAIT_MS,
+  QUESTION_MS,
+  RETRY_FIRST_MS,
+  STARTUP_TIMEOUT_MS,
+} from '@synod/coordination/postgres/limits.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { MovedSession } from '../moving/session-state.ts';
 import { sendRound } from '../roles/archive-source.ts';
 import type { PeerAnswer, PostgresPeerRequest, SqlSessionRequest } from '../roles/peers.ts';
 import type { Supervisor } from '../roles/supervisor.ts';
 import { sendBaseCopy } from '../roles/witness.ts';
-import { PRIMARY_WAIT_MS, QUESTION_MS, RETRY_FIRST_MS, STARTUP_TIMEOUT_MS } from '../settings/limits.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import { fatal, SQL_STATE, SqlFailure, type StartupRequest } from '../wire/messages.ts';
 

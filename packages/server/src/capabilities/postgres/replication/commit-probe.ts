@@ -1,5 +1,5 @@
 /** Asks the primary for a position in its WAL that lies after everything that a session can have seen, and for its logical slots. */
-import { parseLsn } from '../log/positions.ts';
+import { parseLsn } from '@synod/coordination/postgres/log/positions.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';

@@ -1,12 +1,12 @@
 /** Serves the archive's WAL to this member's standby, as a primary would. So the standby sees only what the log has accepted. */
 import { createServer, type Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { FEED_INTERVAL_MS } from '@synod/coordination/postgres/limits.ts';
+import { databaseOf, lastTimeline } from '@synod/coordination/postgres/log/log-state.ts';
+import { historyFile, lsnText, parseLsn, timelineAfter } from '@synod/coordination/postgres/log/positions.ts';
+import type { Changes } from '@synod/coordination/postgres/reign/changes.ts';
 import type { WalArchive } from '../log/archive.ts';
-import { databaseOf, lastTimeline } from '../log/log-state.ts';
-import { historyFile, lsnText, parseLsn, timelineAfter } from '../log/positions.ts';
 import type { ServerDirectory } from '../server/server-directory.ts';
-import { FEED_INTERVAL_MS } from '../settings/limits.ts';
-import type { Changes } from '../waiting/changes.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import {
   ANSWER,

@@ -7,10 +7,16 @@
  * The rule does not look at SQL. So it holds for cancelled commits, for any `synchronous_commit`, for notifications and
  * for errors that betray a row. Answers pass in order, so each also waits for what the answers before it wait for.
  */
+
+import {
+  GATHER_MS,
+  OWN_FLUSH_MS,
+  QUORUM_WAIT_MS,
+  RETRY_FIRST_MS,
+} from '@synod/coordination/postgres/limits.ts';
+import type { Reign } from '@synod/coordination/postgres/reign/reign.ts';
 import { atTurnEnd } from '@synod/network/timers/turn-end.ts';
 import { sleep } from '@synod/runtime/time/waiting.ts';
-import { GATHER_MS, OWN_FLUSH_MS, QUORUM_WAIT_MS, RETRY_FIRST_MS } from '../settings/limits.ts';
-import type { Reign } from './reign.ts';
 import type { WalLookout } from './wal-lookout.ts';
 
 /** False: the bytes must never leave. */

@@ -1,8 +1,8 @@
 /** A connection to the primary whose answers pass the gate. Clients get no other kind. */
 
 import { Duplex } from 'node:stream';
+import { EARLY_QUESTION_MS, HELD_BYTES_MAX } from '@synod/coordination/postgres/limits.ts';
 import { pushDirectly, readDirectly, writeDirectly } from '@synod/network/sockets/direct-io.ts';
-import { EARLY_QUESTION_MS, HELD_BYTES_MAX } from '../settings/limits.ts';
 import { ANSWER, message } from '../wire/messages.ts';
 import type { Rewrite } from '../wire/rewriters.ts';
 import type { AnswerGate, GateMoment } from './gate.ts';

@@ -2,7 +2,7 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { endianness } from 'node:os';
-import { PAGE_BYTES, parseLsn } from '../log/positions.ts';
+import { PAGE_BYTES, parseLsn } from '@synod/coordination/postgres/log/positions.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';

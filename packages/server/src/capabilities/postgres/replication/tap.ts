@@ -1,14 +1,14 @@
 /** Reads the primary's WAL as its synchronous standby and proposes it. Reports as flushed only what the log has accepted. */
 
+import { ACKNOWLEDGE_MS, RETRY_FIRST_MS } from '@synod/coordination/postgres/limits.ts';
+import { lsnText, type WalTimeline } from '@synod/coordination/postgres/log/positions.ts';
+import type { Reign } from '@synod/coordination/postgres/reign/reign.ts';
 import { sleep } from '@synod/runtime/time/waiting.ts';
-import { lsnText, type WalTimeline } from '../log/positions.ts';
 import { REPLICATION } from '../server/base-copy.ts';
 import type { ServerProcess } from '../server/server-process.ts';
-import { ACKNOWLEDGE_MS, RETRY_FIRST_MS } from '../settings/limits.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
 import { ANSWER, COPY, int64, message, REQUEST } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
-import type { Reign } from './reign.ts';
 import { feedbackMessages, type Horizon, NO_HORIZON, type VacuumHolds } from './vacuum-holds.ts';
 
 export interface TapOptions {

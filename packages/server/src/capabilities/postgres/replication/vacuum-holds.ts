@@ -3,7 +3,7 @@
  * logical slots as the log has them. The tap passes both on as its own feedback.
  */
 import type { MemberId } from '@synod/consensus';
-import { FEEDBACK_LIFE_MS } from '../settings/limits.ts';
+import { FEEDBACK_LIFE_MS } from '@synod/coordination/postgres/limits.ts';
 import { COPY, int32, int64, message } from '../wire/messages.ts';
 
 /** Transaction ids with their epoch. Infinite: nothing is held. */

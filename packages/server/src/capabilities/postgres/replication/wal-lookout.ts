@@ -2,8 +2,14 @@
  * Tells which of the primary's newest WAL an answer can reveal (PG14). It reads the headers of the records in the server's
  * WAL buffers, which takes microseconds where a probe takes a round trip. WAL that it cannot read counts as revealed.
  */
-import { PAGE_BYTES, PAGE_HEADER_BYTES, SEGMENT_BYTES, SEGMENT_HEADER_BYTES } from '../log/positions.ts';
-import { LOOKOUT_BYTES_MAX, UNLOGGED_IDS_MAX } from '../settings/limits.ts';
+
+import { LOOKOUT_BYTES_MAX, UNLOGGED_IDS_MAX } from '@synod/coordination/postgres/limits.ts';
+import {
+  PAGE_BYTES,
+  PAGE_HEADER_BYTES,
+  SEGMENT_BYTES,
+  SEGMENT_HEADER_BYTES,
+} from '@synod/coordination/postgres/log/positions.ts';
 
 /** A primary's shared memory. Positions count the bytes of records only, as PostgreSQL's `CurrBytePos` does. */
 export interface WalMemory {

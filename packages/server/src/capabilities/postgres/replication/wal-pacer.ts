@@ -3,14 +3,14 @@
  * The gate paces short statements by holding their answers. PostgreSQL cannot slow a running one, so its process is paused.
  */
 import type { Writable } from 'node:stream';
+import { PACING, POLL_MS, WATCH_MS } from '@synod/coordination/postgres/limits.ts';
+import type { Reign } from '@synod/coordination/postgres/reign/reign.ts';
 import { sleep } from '@synod/runtime/time/waiting.ts';
 import { spawnWithoutFiles } from '../../../host/child-stdio.ts';
 import type { SystemAccount } from '../server/programs.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
-import { PACING, POLL_MS, WATCH_MS } from '../settings/limits.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
-import type { Reign } from './reign.ts';
 
 const LONG_STATEMENTS = `select pid, backend_xid is not null from pg_stat_activity
   where state = 'active' and backend_type <> 'walsender' and usename is distinct from '${MEMBER_NAME}'

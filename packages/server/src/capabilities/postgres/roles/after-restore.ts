@@ -6,8 +6,8 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { type DatabaseRestoration, databaseOf } from '../log/log-state.ts';
-import type { WalTimeline } from '../log/positions.ts';
+import { type DatabaseRestoration, databaseOf } from '@synod/coordination/postgres/log/log-state.ts';
+import type { WalTimeline } from '@synod/coordination/postgres/log/positions.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { withoutWorkers } from '../settings/settings.ts';
 import { verifierOf } from '../wire/scram.ts';

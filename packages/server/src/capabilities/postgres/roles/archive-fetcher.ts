@@ -3,10 +3,6 @@
  * the next may go to another member, or follow a restart.
  */
 import { MalformedBytes, type MemberId } from '@synod/consensus';
-import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
-import { decodeRecord, positionOf } from '../log/archive-image.ts';
-import { type IncomingArchive, unfinishedCopy } from '../log/archive-incoming.ts';
-import { verifyBaseCopy } from '../server/base-copy.ts';
 import {
   ARCHIVE_SYNC_BYTES,
   QUESTION_MS,
@@ -15,7 +11,11 @@ import {
   STALL_MS,
   TRANSFER,
   WATCH_MS,
-} from '../settings/limits.ts';
+} from '@synod/coordination/postgres/limits.ts';
+import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
+import { decodeRecord, positionOf } from '../log/archive-image.ts';
+import { type IncomingArchive, unfinishedCopy } from '../log/archive-incoming.ts';
+import { verifyBaseCopy } from '../server/base-copy.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import type { MessageStream } from '../wire/message-stream.ts';
 import { COPY } from '../wire/messages.ts';

@@ -1,6 +1,8 @@
 /** The side of a transfer that has the archive. It tells a member to fetch, and answers its requests (PG12). */
 import { createReadStream } from 'node:fs';
 import { type MemberId, memberId } from '@synod/consensus';
+import { RETRY_FIRST_MS, SLOW_DISK_MS, STALL_MS, TRANSFER } from '@synod/coordination/postgres/limits.ts';
+import { databaseOf } from '@synod/coordination/postgres/log/log-state.ts';
 import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import type { SnapshotReceivers, WalArchive } from '../log/archive.ts';
@@ -19,8 +21,6 @@ import {
   type IncomingCopy,
   unfinishedCopy,
 } from '../log/archive-incoming.ts';
-import { databaseOf } from '../log/log-state.ts';
-import { RETRY_FIRST_MS, SLOW_DISK_MS, STALL_MS, TRANSFER } from '../settings/limits.ts';
 import type { MessageStream } from '../wire/message-stream.ts';
 import { COPY, message, SqlFailure } from '../wire/messages.ts';
 import type { PostgresPeers } from './peers.ts';

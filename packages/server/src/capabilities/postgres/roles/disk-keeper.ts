@@ -1,15 +1,20 @@
 /** Watches PostgreSQL's own limit of free space, and takes new base copies so that the archive can drop old WAL. */
 
 import { rm, statfs } from 'node:fs/promises';
+import {
+  REBASE_RETRY_MS,
+  RECLAIM_BYTES_MIN,
+  RECLAIM_CHECK_MS,
+  WATCH_MS,
+} from '@synod/coordination/postgres/limits.ts';
+import { databaseOf, lastTimeline } from '@synod/coordination/postgres/log/log-state.ts';
+import { parseLsn, SEGMENT_BYTES } from '@synod/coordination/postgres/log/positions.ts';
 import { spaceIn } from '@synod/runtime/volume/volume-space.ts';
 import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
 import { archiveBytes, newBaseName } from '../log/archive-image.ts';
 import { type CopyPurpose, isRebaseDue } from '../log/archive-trimming.ts';
-import { databaseOf, lastTimeline } from '../log/log-state.ts';
-import { parseLsn, SEGMENT_BYTES } from '../log/positions.ts';
 import { takeBaseCopy } from '../server/base-copy.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
-import { REBASE_RETRY_MS, RECLAIM_BYTES_MIN, RECLAIM_CHECK_MS, WATCH_MS } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import type { RoleParts } from './role-parts.ts';
 

@@ -1,11 +1,11 @@
 /** Finds out whether this machine can run PostgreSQL: its programs, its directory and its settings (PG16). */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { STALL_MS, WATCH_MS } from '@synod/coordination/postgres/limits.ts';
+import { foundedDatabase } from '@synod/coordination/postgres/log/log-state.ts';
 import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
-import { foundedDatabase } from '../log/log-state.ts';
 import { type DatabaseNeeds, misfitOf } from '../server/builds.ts';
 import { findPrograms } from '../server/programs.ts';
-import { STALL_MS, WATCH_MS } from '../settings/limits.ts';
 import type { RoleParts } from './role-parts.ts';
 
 /** How often a member that cannot run PostgreSQL tries again. */

@@ -3,8 +3,8 @@
  * the transaction that has written the restore's mark.
  */
 import { listText } from '@synod/coordination/order/list-text.ts';
+import type { DatabaseRestoration } from '@synod/coordination/postgres/log/log-state.ts';
 import { type HealthFinding, warning } from '../../../host/health.ts';
-import type { DatabaseRestoration } from '../log/log-state.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { loadsPglogical } from '../settings/settings.ts';
 import { SQL_STATE, SqlFailure } from '../wire/messages.ts';

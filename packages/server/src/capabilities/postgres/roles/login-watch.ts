@@ -1,5 +1,5 @@
 /** Notices a server that runs, but refuses logins because it is broken. Its open sessions may well go on working. */
-import { STALL_MS } from '../settings/limits.ts';
+import { STALL_MS } from '@synod/coordination/postgres/limits.ts';
 import { SqlFailure } from '../wire/messages.ts';
 
 /** SQLSTATE of errors of the system, internal errors, a bad configuration file, a full disk and a lack of memory. Users cause the others. */

@@ -1,9 +1,9 @@
 /** What members ask each other about PostgreSQL. Each request has a stream of its own, and gets JSON or an error. */
 import type { Duplex } from 'node:stream';
 import type { MemberId } from '@synod/consensus';
+import type { BaseCopy } from '@synod/coordination/postgres/log/log-state.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
-import type { BaseCopy } from '../log/log-state.ts';
 import type { MovedSession } from '../moving/session-state.ts';
 import type { BuildFacts } from '../server/builds.ts';
 import { GROUP_NAME } from '../settings/settings.ts';

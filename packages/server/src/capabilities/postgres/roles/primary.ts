@@ -2,21 +2,6 @@
 
 import type { Duplex } from 'node:stream';
 import type { MemberId } from '@synod/consensus';
-import { bestEffort } from '@synod/coordination/waiting/tasks.ts';
-import { withTimeout } from '@synod/runtime/time/waiting.ts';
-import { databaseOf } from '../log/log-state.ts';
-import type { WalTimeline } from '../log/positions.ts';
-import { cannotMove, type MovedSession, restoreSession } from '../moving/session-state.ts';
-import { CommitProbe } from '../replication/commit-probe.ts';
-import { AnswerGate } from '../replication/gate.ts';
-import { GatedStream } from '../replication/gated-stream.ts';
-import type { Reign } from '../replication/reign.ts';
-import { stretched } from '../replication/reign.ts';
-import { openWalMemory } from '../replication/server-memory.ts';
-import { runTap } from '../replication/tap.ts';
-import { WalLookout } from '../replication/wal-lookout.ts';
-import { WalPacer } from '../replication/wal-pacer.ts';
-import { BEYOND_MAX_CONNECTIONS, refuseMemberRole, type ServerProcess } from '../server/server-process.ts';
 import {
   ADMISSION_CHECK_MS,
   DRAIN_MS,
@@ -24,7 +9,22 @@ import {
   QUESTION_MS,
   SHORT_CHECKPOINT_MS,
   STALL_MS,
-} from '../settings/limits.ts';
+} from '@synod/coordination/postgres/limits.ts';
+import { databaseOf } from '@synod/coordination/postgres/log/log-state.ts';
+import type { WalTimeline } from '@synod/coordination/postgres/log/positions.ts';
+import type { Reign } from '@synod/coordination/postgres/reign/reign.ts';
+import { stretched } from '@synod/coordination/postgres/reign/reign.ts';
+import { bestEffort } from '@synod/coordination/waiting/tasks.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
+import { cannotMove, type MovedSession, restoreSession } from '../moving/session-state.ts';
+import { CommitProbe } from '../replication/commit-probe.ts';
+import { AnswerGate } from '../replication/gate.ts';
+import { GatedStream } from '../replication/gated-stream.ts';
+import { openWalMemory } from '../replication/server-memory.ts';
+import { runTap } from '../replication/tap.ts';
+import { WalLookout } from '../replication/wal-lookout.ts';
+import { WalPacer } from '../replication/wal-pacer.ts';
+import { BEYOND_MAX_CONNECTIONS, refuseMemberRole, type ServerProcess } from '../server/server-process.ts';
 import { applySlotLimit } from '../slots/slot-limit.ts';
 import { SqlFailure, type StartupRequest, startupMessage } from '../wire/messages.ts';
 import { provenSecret } from '../wire/scram.ts';

@@ -2,9 +2,10 @@
  * Tells a primary that another member may have taken over. The gate holds answers, but an idle session asks nothing:
  * its client relies on an advisory lock, or on notifications, for as long as the connection lasts.
  */
-import { type Reign, stretched } from '../replication/reign.ts';
+
+import { QUORUM_CHECK_MS, QUORUM_WAIT_MS } from '@synod/coordination/postgres/limits.ts';
+import { type Reign, stretched } from '@synod/coordination/postgres/reign/reign.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
-import { QUORUM_CHECK_MS, QUORUM_WAIT_MS } from '../settings/limits.ts';
 import { isAlone, type RoleParts } from './role-parts.ts';
 
 const END_LOCK_HOLDERS =

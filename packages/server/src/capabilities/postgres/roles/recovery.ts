@@ -3,14 +3,14 @@
  * all that it wrote. The next `Primary` has a gate and a tap of its own, so no answer from before the crash can pass.
  */
 
+import { QUESTION_MS, STALL_MS, UNLOGGED_IDS_MAX, WATCH_MS } from '@synod/coordination/postgres/limits.ts';
+import { databaseOf, lastTimeline } from '@synod/coordination/postgres/log/log-state.ts';
+import { lsnText, parseLsn } from '@synod/coordination/postgres/log/positions.ts';
+import { catchUp, type Reign, stretched } from '@synod/coordination/postgres/reign/reign.ts';
 import type { WalArchive } from '../log/archive.ts';
-import { databaseOf, lastTimeline } from '../log/log-state.ts';
-import { lsnText, parseLsn } from '../log/positions.ts';
 import { isUnfinishedRecord } from '../log/wal-tail.ts';
-import { catchUp, type Reign, stretched } from '../replication/reign.ts';
 import { identify } from '../server/base-copy.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
-import { QUESTION_MS, STALL_MS, UNLOGGED_IDS_MAX, WATCH_MS } from '../settings/limits.ts';
 import { type ServerParameters, withoutWorkers } from '../settings/settings.ts';
 import type { RoleParts } from './role-parts.ts';
 import type { Standby } from './standby.ts';

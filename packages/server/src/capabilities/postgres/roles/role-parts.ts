@@ -1,6 +1,8 @@
 /** What all roles of a member's PostgreSQL work with. */
 
 import type { MemberId } from '@synod/consensus';
+import type { Changes } from '@synod/coordination/postgres/reign/changes.ts';
+import type { ReignPorts } from '@synod/coordination/postgres/reign/reign.ts';
 import type { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
 import type { HostDisk } from '../../../base/disk/disk-api.ts';
@@ -8,12 +10,10 @@ import { WRITTEN_BY } from '../../../base/log/recent-log.ts';
 import type { GroupLog } from '../../../engine/groups/groups-api.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import type { WalArchive } from '../log/archive.ts';
-import type { ReignPorts } from '../replication/reign.ts';
 import type { VacuumHolds } from '../replication/vacuum-holds.ts';
 import type { ServerDirectory } from '../server/server-directory.ts';
 import { complaintIn } from '../server/server-log.ts';
 import type { PostgresSettings } from '../settings/settings.ts';
-import type { Changes } from '../waiting/changes.ts';
 import type { PostgresPeers } from './peers.ts';
 
 export interface RoleParts extends ReignPorts {

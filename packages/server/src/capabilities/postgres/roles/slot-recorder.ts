@@ -4,13 +4,13 @@
  * some changes again, as it may from PostgreSQL after a crash.
  */
 
+import { POLL_MS, RETRY_FIRST_MS, SLOT_RECORD_MS } from '@synod/coordination/postgres/limits.ts';
+import { type LogicalSlot, neededBySlots } from '@synod/coordination/postgres/log/log-state.ts';
+import type { Reign } from '@synod/coordination/postgres/reign/reign.ts';
 import { pollUntil, sleep } from '@synod/runtime/time/waiting.ts';
-import { type LogicalSlot, neededBySlots } from '../log/log-state.ts';
 import type { CommitProbe, Sighting } from '../replication/commit-probe.ts';
-import type { Reign } from '../replication/reign.ts';
 import { withEpoch } from '../replication/vacuum-holds.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
-import { POLL_MS, RETRY_FIRST_MS, SLOT_RECORD_MS } from '../settings/limits.ts';
 import { readSlot } from '../slots/slot-files.ts';
 import type { RoleParts } from './role-parts.ts';
 

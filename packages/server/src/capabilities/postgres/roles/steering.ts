@@ -3,9 +3,9 @@
  * fences the old primary in any case.
  */
 import type { MemberId } from '@synod/consensus';
-import { foundedDatabase } from '../log/log-state.ts';
-import { catchUp } from '../replication/reign.ts';
-import { QUESTION_MS, SIGN_OF_LIFE_MS } from '../settings/limits.ts';
+import { QUESTION_MS, SIGN_OF_LIFE_MS } from '@synod/coordination/postgres/limits.ts';
+import { foundedDatabase } from '@synod/coordination/postgres/log/log-state.ts';
+import { catchUp } from '@synod/coordination/postgres/reign/reign.ts';
 import type { LinkWatch } from './link-watch.ts';
 import type { PostgresReport } from './peers.ts';
 import { otherVoters, type RoleParts } from './role-parts.ts';

@@ -7,16 +7,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MemberId } from '@synod/consensus';
-import { backoff, withTimeout } from '@synod/runtime/time/waiting.ts';
-import { StacklessError } from '../../../base/runtime/stackless-error.ts';
-import { DatabaseChecks } from '../checks/database-checks.ts';
-import type { CopyPurpose } from '../log/archive-trimming.ts';
-import { type DatabaseFacts, databaseOf, foundedDatabase, lastTimeline } from '../log/log-state.ts';
-import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
-import { StandbyFeed } from '../replication/feed.ts';
-import { catchUp, Reign, stretched } from '../replication/reign.ts';
-import { unpackBaseCopy } from '../server/base-copy.ts';
-import type { ServerProcess } from '../server/server-process.ts';
 import {
   FIRST_PRIMARY_WAIT_MS,
   HAND_OVER_MS,
@@ -32,7 +22,22 @@ import {
   STOPPING_CHECKPOINT_MS,
   TAKEOVER_LAG_BYTES_MAX,
   WATCH_MS,
-} from '../settings/limits.ts';
+} from '@synod/coordination/postgres/limits.ts';
+import {
+  type DatabaseFacts,
+  databaseOf,
+  foundedDatabase,
+  lastTimeline,
+} from '@synod/coordination/postgres/log/log-state.ts';
+import { SEGMENT_BYTES, type WalTimeline } from '@synod/coordination/postgres/log/positions.ts';
+import { catchUp, Reign, stretched } from '@synod/coordination/postgres/reign/reign.ts';
+import { backoff, withTimeout } from '@synod/runtime/time/waiting.ts';
+import { StacklessError } from '../../../base/runtime/stackless-error.ts';
+import { DatabaseChecks } from '../checks/database-checks.ts';
+import type { CopyPurpose } from '../log/archive-trimming.ts';
+import { StandbyFeed } from '../replication/feed.ts';
+import { unpackBaseCopy } from '../server/base-copy.ts';
+import type { ServerProcess } from '../server/server-process.ts';
 import { UPGRADE_DIRECTORY } from '../settings/settings.ts';
 import { promoteAndSettle } from './after-restore.ts';
 import { ArchiveFetcher } from './archive-fetcher.ts';

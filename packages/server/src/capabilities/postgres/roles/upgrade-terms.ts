@@ -1,7 +1,7 @@
 /** What the roles, the members and the command know of a major upgrade. Its code is in `upgrade`, and is loaded only for one. */
 
 import type { MemberId } from '@synod/consensus';
-import type { WalLogState } from '../log/log-state.ts';
+import type { WalLogState } from '@synod/coordination/postgres/log/log-state.ts';
 import type { DatabaseNeeds } from '../server/builds.ts';
 
 export interface RunningUpgrade {

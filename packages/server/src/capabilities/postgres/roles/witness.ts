@@ -5,13 +5,6 @@
 import { createReadStream } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import type { MemberId } from '@synod/consensus';
-import { syncPath } from '@synod/network/files/durable-files.ts';
-import { withTimeout } from '@synod/runtime/time/waiting.ts';
-import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
-import { newBaseName } from '../log/archive-image.ts';
-import { isRebaseDue } from '../log/archive-trimming.ts';
-import { catchUp } from '../replication/reign.ts';
-import { verifyBaseCopy, writeBaseCopy } from '../server/base-copy.ts';
 import {
   PIECE_BYTES,
   QUESTION_MS,
@@ -20,7 +13,14 @@ import {
   RETRY_FIRST_MS,
   STALL_MS,
   WATCH_MS,
-} from '../settings/limits.ts';
+} from '@synod/coordination/postgres/limits.ts';
+import { catchUp } from '@synod/coordination/postgres/reign/reign.ts';
+import { syncPath } from '@synod/network/files/durable-files.ts';
+import { withTimeout } from '@synod/runtime/time/waiting.ts';
+import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
+import { newBaseName } from '../log/archive-image.ts';
+import { isRebaseDue } from '../log/archive-trimming.ts';
+import { verifyBaseCopy, writeBaseCopy } from '../server/base-copy.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import type { MessageStream } from '../wire/message-stream.ts';
 import { ArchiveFetcher } from './archive-fetcher.ts';

@@ -2,19 +2,20 @@
  * Stops a primary's writes at the floor of free disk. New transactions are read-only, and running ones are cancelled. A user
  * may still ask for READ WRITE, because DROP and TRUNCATE need it. Those write little WAL, so only much WAL is stopped.
  */
-import { AMPLE_BYTES } from '../../../base/disk/limits.ts';
-import { SEGMENT_BYTES } from '../log/positions.ts';
-import type { AnswerGate } from '../replication/gate.ts';
-import type { Rewrites } from '../replication/gated-stream.ts';
-import type { Reign } from '../replication/reign.ts';
-import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
+
 import {
   BRAKE_INTERVAL_MS,
   BRAKE_LOOKBACK_MS,
   BRAKE_WAL_BYTES,
   QUESTION_MS,
   WAL_AMPLIFICATION,
-} from '../settings/limits.ts';
+} from '@synod/coordination/postgres/limits.ts';
+import { SEGMENT_BYTES } from '@synod/coordination/postgres/log/positions.ts';
+import type { Reign } from '@synod/coordination/postgres/reign/reign.ts';
+import { AMPLE_BYTES } from '../../../base/disk/limits.ts';
+import type { AnswerGate } from '../replication/gate.ts';
+import type { Rewrites } from '../replication/gated-stream.ts';
+import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import { SQL_STATE, SqlFailure } from '../wire/messages.ts';
 import { beginRewriter, errorRewriter } from '../wire/rewriters.ts';

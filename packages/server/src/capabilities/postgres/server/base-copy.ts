@@ -6,11 +6,16 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { constants, createGunzip, createGzip, type Gzip } from 'node:zlib';
 import { assert } from '@synod/consensus';
+import { ARCHIVE_SYNC_BYTES, PIECE_BYTES } from '@synod/coordination/postgres/limits.ts';
+import { type BaseCopy, databaseOf } from '@synod/coordination/postgres/log/log-state.ts';
+import {
+  historyFile,
+  parseHistory,
+  parseLsn,
+  type WalTimeline,
+} from '@synod/coordination/postgres/log/positions.ts';
 import type { ArchiveFiles } from '../log/archive-files.ts';
 import type { ArchiveContent } from '../log/archive-image.ts';
-import { type BaseCopy, databaseOf } from '../log/log-state.ts';
-import { historyFile, parseHistory, parseLsn, type WalTimeline } from '../log/positions.ts';
-import { ARCHIVE_SYNC_BYTES, PIECE_BYTES } from '../settings/limits.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import { ANSWER, COPY, message, REQUEST, readRow } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';

@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { STALL_MS } from '@synod/coordination/postgres/limits.ts';
+import type { DatabaseFacts } from '@synod/coordination/postgres/log/log-state.ts';
 import { degraded, type HealthFinding, warning } from '../../../host/health.ts';
-import type { DatabaseFacts } from '../log/log-state.ts';
-import { STALL_MS } from '../settings/limits.ts';
 
 export const PLATFORM = `${process.platform}-${process.arch}`;
 

@@ -3,8 +3,8 @@
  * So only a few may be under way, and one whose client is silent makes way for one that waits.
  */
 import type { Duplex } from 'node:stream';
+import { LOGIN_STALL_MS, LOGIN_TURN_MS, LOGINS_MAX, WATCH_MS } from '@synod/coordination/postgres/limits.ts';
 import { sourceOf } from '@synod/network/sockets/connection-budget.ts';
-import { LOGIN_STALL_MS, LOGIN_TURN_MS, LOGINS_MAX, WATCH_MS } from '../settings/limits.ts';
 import { MessageScanner } from '../wire/message-scanner.ts';
 import { ANSWER, AUTHENTICATION, fatal, SQL_STATE, SqlFailure } from '../wire/messages.ts';
 

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { existsSync, globSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { STALL_MS } from '../settings/limits.ts';
+import { STALL_MS } from '@synod/coordination/postgres/limits.ts';
 import { BUNDLED, type PostgresSettings } from '../settings/settings.ts';
 import { type BuildFacts, buildFactsOf, type DatabaseNeeds, misfitOf } from './builds.ts';
 import { BUNDLE_VERSION, findBundle, linkLibraries, sharedCopy } from './bundle.ts';

@@ -5,14 +5,20 @@ import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MalformedBytes } from '@synod/consensus';
+import { RETRY_FIRST_MS } from '@synod/coordination/postgres/limits.ts';
+import { type BaseCopy, databaseOf, lastTimeline } from '@synod/coordination/postgres/log/log-state.ts';
+import {
+  lsnText,
+  SEGMENT_BYTES,
+  segmentName,
+  segmentStart,
+  timelineAfter,
+} from '@synod/coordination/postgres/log/positions.ts';
 import { syncPath } from '@synod/network/files/durable-files.ts';
 import { sleep } from '@synod/runtime/time/waiting.ts';
 import { ArchiveFiles } from '../log/archive-files.ts';
 import { type ArchiveContent, ArchiveImageReader, BACKUP_MAGIC } from '../log/archive-image.ts';
-import { type BaseCopy, databaseOf, lastTimeline } from '../log/log-state.ts';
-import { lsnText, SEGMENT_BYTES, segmentName, segmentStart, timelineAfter } from '../log/positions.ts';
 import { isUnfinishedRecord } from '../log/wal-tail.ts';
-import { RETRY_FIRST_MS } from '../settings/limits.ts';
 import type { ServerParameters } from '../settings/settings.ts';
 import { identify, unpackBaseCopy } from './base-copy.ts';
 import { findPrograms, type ProgramChoice } from './programs.ts';

@@ -23,12 +23,12 @@ import {
 import { readdir, readFile, realpath, rm, stat } from 'node:fs/promises';
 import { connect, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { POLL_MS, STALL_MS } from '@synod/coordination/postgres/limits.ts';
+import { SEGMENT_BYTES, type WalTimeline } from '@synod/coordination/postgres/log/positions.ts';
 import { replaceFile, syncPath } from '@synod/network/files/durable-files.ts';
 import { SOCKET_PATH_BYTES_MAX } from '@synod/network/sockets/socket-address.ts';
 import { pollUntil, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { spawnWatched } from '../../../host/watchdog.ts';
-import { SEGMENT_BYTES, type WalTimeline } from '../log/positions.ts';
-import { POLL_MS, STALL_MS } from '../settings/limits.ts';
 import { DEFAULT_PARAMETERS, forOldCron, MEMBER_NAME, type ServerParameters } from '../settings/settings.ts';
 import { type DatabaseNeeds, misfitOf } from './builds.ts';
 import { pageCacheOf, serverProcessesIn } from './linux-facts.ts';

@@ -1,6 +1,6 @@
 /** Passes PostgreSQL's log on, without passwords and with clients' addresses. The server sees only the member, and calls every client `[local]`. */
 import type { Socket } from 'node:net';
-import { QUESTION_MS } from '../settings/limits.ts';
+import { QUESTION_MS } from '@synod/coordination/postgres/limits.ts';
 import { MessageScanner } from '../wire/message-scanner.ts';
 import { ANSWER, readFailure, type StartupRequest } from '../wire/messages.ts';
 import { HIDDEN, withoutSqlPasswords } from './log-passwords.ts';

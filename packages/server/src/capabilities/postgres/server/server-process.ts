@@ -5,9 +5,15 @@ import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
+import {
+  CLEAN_STOP_MS,
+  POLL_MS,
+  PROGRESS_CHECK_MS,
+  QUESTION_MS,
+  STALL_MS,
+} from '@synod/coordination/postgres/limits.ts';
 import { ignoreTimeout } from '@synod/coordination/waiting/waits.ts';
 import { sleep, UNREF, withTimeout } from '@synod/runtime/time/waiting.ts';
-import { CLEAN_STOP_MS, POLL_MS, PROGRESS_CHECK_MS, QUESTION_MS, STALL_MS } from '../settings/limits.ts';
 import {
   CAPACITIES,
   defaultsForCron,

@@ -4,9 +4,20 @@ import { endianness } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { crc32c } from '@synod/consensus';
+import {
+  databaseOf,
+  type LogicalSlot,
+  lastTimeline,
+  neededBySlots,
+} from '@synod/coordination/postgres/log/log-state.ts';
+import {
+  lsnText,
+  parseLsn,
+  SEGMENT_BYTES,
+  segmentName,
+  segmentStart,
+} from '@synod/coordination/postgres/log/positions.ts';
 import type { WalArchive } from '../log/archive.ts';
-import { databaseOf, type LogicalSlot, lastTimeline, neededBySlots } from '../log/log-state.ts';
-import { lsnText, parseLsn, SEGMENT_BYTES, segmentName, segmentStart } from '../log/positions.ts';
 import type { SeenSlot } from '../replication/commit-probe.ts';
 import { withEpoch } from '../replication/vacuum-holds.ts';
 import type { ServerDirectory } from '../server/server-directory.ts';

@@ -3,12 +3,12 @@
  * have yet. So every server starts without the limit, and a primary has it only while the tap is well within it.
  */
 
+import { SLOT_LIMIT_CHECK_MS } from '@synod/coordination/postgres/limits.ts';
+import { SEGMENT_BYTES } from '@synod/coordination/postgres/log/positions.ts';
+import type { Reign } from '@synod/coordination/postgres/reign/reign.ts';
 import { sleep } from '@synod/runtime/time/waiting.ts';
-import { SEGMENT_BYTES } from '../log/positions.ts';
 import type { CommitProbe } from '../replication/commit-probe.ts';
-import type { Reign } from '../replication/reign.ts';
 import type { ServerProcess } from '../server/server-process.ts';
-import { SLOT_LIMIT_CHECK_MS } from '../settings/limits.ts';
 import { type ServerParameters, SLOT_LIMIT } from '../settings/settings.ts';
 
 const UNITS = ['B', 'kB', 'MB', 'GB', 'TB'];

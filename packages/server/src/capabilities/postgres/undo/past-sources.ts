@@ -3,6 +3,8 @@
 import { createWriteStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { databaseOf, type WalLogState } from '@synod/coordination/postgres/log/log-state.ts';
+import { segmentStart } from '@synod/coordination/postgres/log/positions.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import {
   keptLogPath,
@@ -22,8 +24,6 @@ import { type OfferedArchive, piecesOf, type ReadPiece } from '../backup/archive
 import { logOf } from '../backup/wal-hold.ts';
 import type { ArchiveFiles } from '../log/archive-files.ts';
 import { ArchiveImageReader, newBaseName } from '../log/archive-image.ts';
-import { databaseOf, type WalLogState } from '../log/log-state.ts';
-import { segmentStart } from '../log/positions.ts';
 import { baseCompressor } from '../server/base-copy.ts';
 import type { RecoverableContent } from '../server/restore-backup.ts';
 import { GROUP_NAME } from '../settings/settings.ts';

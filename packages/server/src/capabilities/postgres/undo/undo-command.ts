@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { CallFailure } from '@synod/client/call-failure.ts';
+import { WATCH_MS } from '@synod/coordination/postgres/limits.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { pollUntil } from '@synod/runtime/time/waiting.ts';
 import { timeText } from '../../../base/values/moments.ts';
@@ -17,7 +18,6 @@ import { callService, checkFormat, firstWord, report } from '../../../terminal/c
 import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { shellWord } from '../../../terminal/process/help-layout.ts';
 import { ARCHIVE_CALLS, type ReadPiece } from '../backup/archive-service.ts';
-import { WATCH_MS } from '../settings/limits.ts';
 import { binDirectoryOf } from '../settings/settings.ts';
 import { PastDatabase, type PastOrder } from './past-database.ts';
 import { type PastSource, sourceAtMember, sourcesIn } from './past-sources.ts';

@@ -1,6 +1,6 @@
 /** Chooses the base copy and the WAL that lead to an earlier moment (PG16). */
-import type { BaseCopy } from '../log/log-state.ts';
-import { segmentStart, type WalTimeline } from '../log/positions.ts';
+import type { BaseCopy } from '@synod/coordination/postgres/log/log-state.ts';
+import { segmentStart, type WalTimeline } from '@synod/coordination/postgres/log/positions.ts';
 
 /** The WAL in one backup or archive. */
 export interface WalStretch {

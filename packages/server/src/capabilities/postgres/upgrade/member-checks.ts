@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MemberId } from '@synod/consensus';
-import { databaseOf } from '../log/log-state.ts';
+import { STALL_MS } from '@synod/coordination/postgres/limits.ts';
+import { databaseOf } from '@synod/coordination/postgres/log/log-state.ts';
 import type { PeerAnswer, PostgresPeerRequest, PostgresReport } from '../roles/peers.ts';
 import type { RoleParts } from '../roles/role-parts.ts';
 import type { Supervisor } from '../roles/supervisor.ts';
@@ -10,7 +11,6 @@ import type { DatabaseSurvey, UpgradeNeeds } from '../roles/upgrade-terms.ts';
 import { PLATFORM, without } from '../server/builds.ts';
 import { findPrograms, type PostgresPrograms } from '../server/programs.ts';
 import { quoted } from '../server/server-directory.ts';
-import { STALL_MS } from '../settings/limits.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import { TRIAL_MS } from './limits.ts';
 import { Workbench } from './workbench.ts';

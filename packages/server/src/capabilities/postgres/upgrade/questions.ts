@@ -1,7 +1,8 @@
 /** What the command and the members ask about an upgrade. The attempt lives at the primary, so it outlasts any connection. */
 import { type MemberId, unreachable } from '@synod/consensus';
-import { databaseOf } from '../log/log-state.ts';
-import { catchUp } from '../replication/reign.ts';
+import { QUESTION_MS, STALL_MS } from '@synod/coordination/postgres/limits.ts';
+import { databaseOf } from '@synod/coordination/postgres/log/log-state.ts';
+import { catchUp } from '@synod/coordination/postgres/reign/reign.ts';
 import type {
   RunningUpgrade,
   UpgradeAnswers,
@@ -11,7 +12,6 @@ import type {
   UpgradeView,
 } from '../roles/upgrade-terms.ts';
 import { availableMajors } from '../server/programs.ts';
-import { QUESTION_MS, STALL_MS } from '../settings/limits.ts';
 import { UpgradeAttempt } from './attempt.ts';
 import { tryVersion, type UpgradeRouter } from './member-checks.ts';
 

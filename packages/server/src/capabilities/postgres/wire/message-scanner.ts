@@ -1,5 +1,5 @@
 /** Follows the messages in bytes that pass through the proxy. It never holds the bytes up, whatever a message's size. */
-import { INSPECTED_BYTES_MAX } from '../settings/limits.ts';
+import { INSPECTED_BYTES_MAX } from '@synod/coordination/postgres/limits.ts';
 import { HEADER_BYTES } from './messages.ts';
 
 /** `body` is empty unless the type is inspected. `isWhole` is false if the body was cut. */

@@ -1,6 +1,6 @@
 /** Reads whole messages from a stream, and no byte more, so that the stream can be passed on afterwards. */
 import type { Duplex } from 'node:stream';
-import { MESSAGE_BYTES_MAX, STARTUP_BYTES_MAX } from '../settings/limits.ts';
+import { MESSAGE_BYTES_MAX, STARTUP_BYTES_MAX } from '@synod/coordination/postgres/limits.ts';
 import {
   ANSWER,
   COPY,

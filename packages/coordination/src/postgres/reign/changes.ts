@@ -1,8 +1,16 @@
 /** Lets the tasks of a member wait for each other. */
-import { POLL_MS } from '../settings/limits.ts';
+import type { WaitClock } from '../../waiting/waits.ts';
+import { POLL_MS } from '../limits.ts';
+
+export type RoleClock = Pick<WaitClock, 'nowMs' | 'after'>;
 
 export class Changes {
+  private readonly clock: RoleClock;
   private readonly waiting = new Set<() => void>();
+
+  constructor(clock: RoleClock) {
+    this.clock = clock;
+  }
 
   /** Wakes all that wait. */
   readonly notify = (): void => {
@@ -13,20 +21,20 @@ export class Changes {
   next(timeoutMs: number): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
-        clearTimeout(timer);
+        cancel();
         this.waiting.delete(wake);
         resolve();
       };
-      const timer = setTimeout(wake, timeoutMs);
+      const cancel = this.clock.after(timeoutMs, wake);
       this.waiting.add(wake);
     });
   }
 
   /** Resolves to false if the condition did not hold in time. */
   async until(holds: () => boolean, timeoutMs: number): Promise<boolean> {
-    const deadline = performance.now() + timeoutMs;
+    const deadline = this.clock.nowMs() + timeoutMs;
     while (!holds()) {
-      if (performance.now() >= deadline) return false;
+      if (this.clock.nowMs() >= deadline) return false;
       await this.next(POLL_MS);
     }
     return true;

@@ -1,7 +1,8 @@
 /** The entries of PostgreSQL's group, and the rules by which all members accept or ignore them (docs/internals/spec/postgres.md). */
 
 import { ByteReader, ByteWriter, MalformedBytes, type MemberId, unreachable } from '@synod/consensus';
-import { present } from '@synod/coordination/state/present.ts';
+import { present } from '../../state/present.ts';
+import { fromUtf8, toUtf8 } from '../../state/utf8.ts';
 import { assertStep } from './invariants.ts';
 import { SEGMENT_BYTES, type WalTimeline } from './positions.ts';
 
@@ -221,7 +222,7 @@ export function encodeEntry({ reign, command, bytes }: WalEntry): Uint8Array {
   writer.varint(reign);
   writer.u8(command.kind === 'wal' ? FORM.wal : FORM.json);
   if (command.kind === 'wal') writer.varint(command.lsn);
-  else writer.bytes(Buffer.from(JSON.stringify(command)));
+  else writer.latin1(toUtf8(JSON.stringify(command)));
   writePadded(writer, bytes);
   return writer.finish();
 }
@@ -238,10 +239,8 @@ export function decodeEntry(payload: Uint8Array): WalEntry {
   return { reign, command, bytes: readPadded(reader) };
 }
 
-const UTF8 = new TextDecoder();
-
 export function readJson<Value>(reader: ByteReader): Value {
-  return JSON.parse(UTF8.decode(reader.bytes())) as Value;
+  return JSON.parse(fromUtf8(reader.latin1())) as Value;
 }
 
 /** Counts the zeros at the end instead of writing them. Each base copy makes PostgreSQL pad whole segments. */
@@ -255,5 +254,8 @@ export function writePadded(writer: ByteWriter, bytes: Uint8Array): void {
 export function readPadded(reader: ByteReader): Uint8Array {
   const bytes = reader.bytes();
   const zeros = reader.varint();
-  return zeros === 0 ? bytes : Buffer.concat([bytes, Buffer.alloc(zeros)]);
+  if (zeros === 0) return bytes;
+  const padded = new Uint8Array(bytes.length + zeros);
+  padded.set(bytes);
+  return padded;
 }

@@ -1,13 +1,14 @@
 /** One member's right to append to the log, from its takeover to the next one. */
 
 import type { MemberId, ReplicaApi } from '@synod/consensus';
-import { present } from '@synod/coordination/state/present.ts';
+import { present } from '../../state/present.ts';
+import { PROPOSE_AGAIN_MS, PROPOSED_BYTES_MAX, QUESTION_MS, WATCH_MS } from '../limits.ts';
 import { encodeEntry, type WalCommand, type WalLogState } from '../log/log-state.ts';
-import { PROPOSE_AGAIN_MS, PROPOSED_BYTES_MAX, QUESTION_MS, WATCH_MS } from '../settings/limits.ts';
-import { Changes } from '../waiting/changes.ts';
+import { Changes, type RoleClock } from './changes.ts';
 
 export interface ReignPorts {
   readonly self: MemberId;
+  readonly clock: RoleClock;
   readonly replica: Pick<ReplicaApi, 'submit' | 'read' | 'delay' | 'distanceFactor'>;
   readonly archive: { readonly state: WalLogState };
   /** Each is called when the state has changed. */
@@ -39,11 +40,11 @@ export class Reign {
   /** Each is called when `acceptedLsn` has risen. */
   readonly onAccepted = new Set<() => void>();
   private readonly ports: ReignPorts;
-  private readonly progress = new Changes();
+  private readonly progress: Changes;
   /** In order. The log ignores repetitions and gaps, so they are simply proposed until they are accepted. */
   private readonly pending: Proposal[] = [];
   private pendingBytes = 0;
-  private readonly timer = setInterval(() => this.proposeAgain(), PROPOSE_AGAIN_MS);
+  private cancelTimer: () => void;
   /** The first pending proposal when the timer last fired. */
   private oldest: Proposal | undefined;
   private isEnded = false;
@@ -73,6 +74,8 @@ export class Reign {
   private constructor(ports: ReignPorts, number: number) {
     this.ports = ports;
     this.number = number;
+    this.progress = new Changes(ports.clock);
+    this.cancelTimer = ports.clock.after(PROPOSE_AGAIN_MS, this.proposeAgain);
     ports.listeners.add(this.stateChanged);
   }
 
@@ -117,7 +120,7 @@ export class Reign {
 
   end(): void {
     this.isEnded = true;
-    clearInterval(this.timer);
+    this.cancelTimer();
     this.ports.listeners.delete(this.stateChanged);
     this.progress.notify();
   }
@@ -134,7 +137,8 @@ export class Reign {
   };
 
   /** Only with a quorum, or the repetitions would pile up in the replica. Not while the first copies are under way (W2). */
-  private proposeAgain(): void {
+  private readonly proposeAgain = (): void => {
+    this.cancelTimer = this.ports.clock.after(PROPOSE_AGAIN_MS, this.proposeAgain);
     const [first] = this.pending;
     const stands = first !== undefined && first === this.oldest;
     this.oldest = first;
@@ -144,5 +148,5 @@ export class Reign {
       this.oldest = undefined;
       for (const { payload } of this.pending) this.ports.replica.submit(payload);
     });
-  }
+  };
 }

@@ -1,5 +1,5 @@
 /** Positions in PostgreSQL's write-ahead log (WAL). An LSN counts bytes, so a number holds 8 PiB of them exactly. */
-import { present } from '@synod/coordination/state/present.ts';
+import { present } from '../../state/present.ts';
 
 export const SEGMENT_BYTES = 16 * 1024 * 1024;
 export const PAGE_BYTES = 8192;
