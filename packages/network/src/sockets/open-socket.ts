@@ -13,7 +13,7 @@ import type { SocketAddress, TcpAddress } from './socket-address.ts';
 /** Resolves to a connected socket. Rejects with the system's error, or when the signal aborts. */
 export async function openSocket(address: SocketAddress, signal: AbortSignal): Promise<Socket> {
   if ('path' in address) return await socketReady(connect({ path: address.path }), 'connect', signal);
-  return await connectToHost(address, signal);
+  return await connectToHost({ host: address.ip ?? address.host, port: address.port }, signal);
 }
 
 /** The delay between two attempts that RFC 8305 (section 5) recommends. */

@@ -8,6 +8,8 @@ import { lookupHost } from './localhost.ts';
 export interface TcpAddress {
   readonly host: string;
   readonly port: number;
+  /** Where `host` is known to be. `openSocket` then looks up no name. A certificate must still have `host`. */
+  readonly ip?: string;
   /** Whether the address uses TLS. */
   readonly isSecure?: boolean;
 }

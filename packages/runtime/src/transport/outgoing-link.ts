@@ -3,7 +3,7 @@
  * Frames sent while there is no connection are lost, as the engine expects of a network. A peer that cannot connect to
  * this member also sends on this link.
  */
-import type { Socket } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import { type GroupNumber, type Lane, lengthOfAll } from '@synod/consensus';
 import { Backoff } from '@synod/coordination/waiting/waits.ts';
 import { readDirectly } from '@synod/network/sockets/direct-io.ts';
@@ -59,11 +59,13 @@ export interface OutgoingLinkEvents extends PingEvents {
 export class OutgoingLink {
   readonly hello: Hello;
   private readonly introduction: Uint8Array;
-  private readonly addresses: readonly SocketAddress[];
+  private readonly addresses: () => readonly SocketAddress[];
   private readonly timing: TransportTiming;
   private readonly events: OutgoingLinkEvents;
   private readonly dialer: SecureDialer | undefined;
   private socket: Socket | undefined;
+  /** The address of the latest attempt. */
+  private address: SocketAddress | undefined;
   /** The queue of `socket`, once the peer has accepted this member. */
   private queue: FrameQueue | undefined;
   private pings: Pings | undefined;
@@ -92,7 +94,7 @@ export class OutgoingLink {
   constructor(
     hello: Hello,
     introduction: Uint8Array,
-    addresses: readonly SocketAddress[],
+    addresses: () => readonly SocketAddress[],
     timing: TransportTiming,
     events: OutgoingLinkEvents,
     dialer?: SecureDialer,
@@ -104,12 +106,21 @@ export class OutgoingLink {
     this.events = events;
     this.dialer = dialer;
     // A peer without an address must connect to this member.
-    if (addresses.length > 0) this.connect();
+    if (addresses().length > 0) this.connect();
   }
 
   /** By this process's monotonic clock. Undefined while there is no connection. */
   get connectedSinceMs(): number | undefined {
     return this.openSinceMs;
+  }
+
+  /** The name by which the link is connected, with its IP address. Undefined: it is not, or has looked up no name. */
+  get resolvedAddress(): SocketAddress | undefined {
+    const { address } = this;
+    const ip = this.queue && this.socket?.remoteAddress;
+    if (ip === undefined || address === undefined || 'path' in address || isIP(address.host) !== 0)
+      return undefined;
+    return { ...address, ip };
   }
 
   get queuedBytes(): number {
@@ -181,7 +192,9 @@ export class OutgoingLink {
 
   private connect(): void {
     this.retryTimer = undefined;
-    const address = this.addresses[this.tries++ % this.addresses.length]!;
+    const addresses = this.addresses();
+    const address = addresses[this.tries++ % addresses.length]!;
+    this.address = address;
     // The socket's idle timeout would let a peer hold the link by answering a byte at a time.
     const opening = new AbortController();
     const deadline = setTimeout(() => opening.abort(), this.timing.handshakeTimeoutMs);

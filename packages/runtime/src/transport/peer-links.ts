@@ -66,6 +66,13 @@ export class PeerLinks {
     return this.prompt.connectedSinceMs ?? this.returnLink('prompt')?.openSinceMs;
   }
 
+  /** For streams and further links. It begins where the `prompt` link is connected, so a peer that is reached needs no DNS. */
+  get currentRoute(): StreamRoute {
+    const { hello, addresses } = this.route;
+    const resolved = this.own.get('prompt')?.resolvedAddress;
+    return { hello, addresses: resolved === undefined ? addresses : [resolved, ...addresses] };
+  }
+
   get roundTrip(): RoundTrip | undefined {
     return this.gauge.estimate;
   }
@@ -152,7 +159,7 @@ export class PeerLinks {
     const link = new OutgoingLink(
       { ...route.hello, kind },
       introduction,
-      route.addresses,
+      () => this.currentRoute.addresses,
       timing,
       {
         ...this.parts.events,

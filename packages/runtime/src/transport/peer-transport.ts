@@ -136,7 +136,7 @@ export class PeerTransport implements Transport {
     this.pulseTimer = setInterval(() => this.pulse(), this.timing.pingIntervalMs).unref();
     this.streams = new PeerStreams({
       self: options.id,
-      routeTo: (peer) => this.links.get(peer)?.route,
+      routeTo: (peer) => this.links.get(peer)?.currentRoute,
       judge: (hello) => this.judge(hello),
       roundTrip: (peer) => this.roundTrip(peer),
       isSilent: (peer) => this.links.get(peer)?.isSilent === true,
