@@ -141,8 +141,11 @@ export const ADMISSION_CHECK_MS = 5_000;
 export const STANDBY_LOGIN_MS = 15_000;
 /** A bulk load can hold up the journal for seconds. A leader steps down only after this time. */
 export const SLOW_DISK_MS = 10_000;
-/** A hand-over waits this long for open transactions. */
+/** A hand-over waits this long for open transactions, and then for each next session that leaves. */
 export const DRAIN_MS = 5_000;
+/** Sessions that a member moves at a time, and how long one may keep the next from beginning. */
+export const MOVES_MAX = 16;
+export const MOVE_TURN_MS = 1_000;
 /** A clean stop may make no progress for this long, while clients wait. After that the server is ended. */
 export const CLEAN_STOP_MS = 5_000;
 /** A hand-over repeats its checkpoint until one is this short, or no shorter than half of the last. */

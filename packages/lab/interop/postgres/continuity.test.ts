@@ -123,6 +123,28 @@ describe('PostgreSQL across changes of the primary', { skip, timeout: SUITE_TIME
     await assert.rejects(kept.query('select'), /the function put may have set/);
   });
 
+  test('PG8 a pool follows, in a database with many functions and behind a transaction that stays open', async () => {
+    await valueAt(cluster.url, 'create database pool');
+    const url = cluster.url.replace(/postgres$/, 'pool');
+    await valueAt(
+      url,
+      `create table accounts (id int); do $$ begin for n in 1..1500 loop
+        execute format('create function rule_%s() returns void language plpgsql as %L', n, 'begin '
+          || case when n % 20 = 0 then 'perform set_config(''app.actor'', ''1'', true); ' else '' end
+          || repeat('update accounts set id = id + 1 where id > 0; ', 40) || 'end');
+      end loop; end $$`,
+    );
+    const pool: SqlConnection[] = [];
+    while (pool.length < 60) pool.push(await sessionAfter('', url));
+    const behindLock = await sessionAfter('prepare accounts as select count(*) from accounts', url);
+    const open = await sessionAfter('begin; lock accounts', url);
+    await handOver();
+    await assert.rejects(open.next(), { code: '57P01' });
+    assert.equal(await behindLock.value('execute accounts'), '0');
+    for (const session of pool) assert.equal(await session.value('select 1'), '1');
+    for (const session of [...pool, behindLock]) session.close();
+  });
+
   test('PG11 a logical slot gives each change once across a hand-over and a fail-over', async () => {
     const sql = (text: string): Promise<string> => valueAt(cluster.url, text);
     const changes = (): Promise<string> =>

@@ -7,9 +7,9 @@ import { memberId } from '@synod/consensus';
 import type { BlobAnswer, BlobRequest } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import { readDirectly } from '@synod/network/sockets/direct-io.ts';
+import { JobSlots } from '../../../base/runtime/job-slots.ts';
 import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
 import { type BlobFrame, readFrame, writeFrame } from './blob-frames.ts';
-import { JobSlots } from './job-slots.ts';
 import { freeBytesNow } from './thread-calls.ts';
 
 /** The number is the version of the frames. */

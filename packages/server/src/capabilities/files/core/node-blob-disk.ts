@@ -7,7 +7,7 @@ import { RAISE_OPEN_FILES } from '@synod/network/sockets/connection-budget.ts';
 import { sleep } from '@synod/runtime/time/waiting.ts';
 import { UncachedWriter } from '@synod/runtime/volume/uncached-writer.ts';
 import { floorOf, spaceIn } from '@synod/runtime/volume/volume-space.ts';
-import { JobSlots } from './job-slots.ts';
+import { JobSlots } from '../../../base/runtime/job-slots.ts';
 
 /** All threads of a process share one pool for files. Even of Node's four threads, these leave one for the journals. */
 const WRITES_MAX = 2;

@@ -13,7 +13,8 @@ import {
 } from '../wire/messages.ts';
 import type { ScramTranscript } from '../wire/scram.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
-import { SETS_HIDDEN_STATE, SETS_PARAMETER, SessionTrail } from './session-trail.ts';
+import type { DatabaseTraits } from './database-traits.ts';
+import type { SessionTrail } from './session-trail.ts';
 
 export interface SqlSessionState {
   readonly settings: Readonly<Record<string, string>> | null;
@@ -38,31 +39,11 @@ export interface MovedSession {
   readonly unnamedStatement: string | undefined;
 }
 
-/** A function of the database that may leave something in a session. */
-interface SuspectFunction {
-  readonly name: string;
-  readonly body: string;
-  readonly has_variables: boolean;
-  /** A trigger, a view, another function or the like may call it. */
-  readonly is_used: boolean;
-}
-
-/** Objects that initdb makes have lower ids. */
-const FIRST_USER_OID = 16_384;
 /** Where the settings of ALTER ROLE and ALTER DATABASE come from. A session keeps those of its login. */
 const FROM_LOGIN = "('global', 'database', 'user', 'database user')";
 
 /** The state is in hex, so that it does not depend on the session's encoding. */
-const CAPTURE = `with functions as (
-    select p.oid, proname, lanname, coalesce(pg_get_function_sqlbody(p.oid), prosrc) as body
-    from pg_proc p join pg_language l on l.oid = prolang where p.oid >= ${FIRST_USER_OID}
-  ), suspects as (
-    select proname as name, body, has_variables,
-      exists (select from pg_depend where refclassid = 'pg_proc'::regclass and refobjid = f.oid)
-      or exists (select from functions o where o.oid <> f.oid and strpos(lower(o.body), lower(f.proname)) > 0) as is_used
-    from functions f, lateral (select lanname ~ '^pl(perl|python)' and body ~ $3 as has_variables) v
-    where body ~* $1 or body ~* $2 or has_variables
-  ), settings as (
+const CAPTURE = `with settings as (
     select * from pg_settings where name not in
       ('client_encoding', 'transaction_isolation', 'transaction_read_only', 'transaction_deferrable')
   ), defaults as (
@@ -78,14 +59,10 @@ const CAPTURE = `with functions as (
     when exists (select from pg_locks where pid = pg_backend_pid() and locktype = 'advisory') then 'it holds an advisory lock'
     when exists (select from pg_depend where refclassid = 'pg_namespace'::regclass and refobjid = pg_my_temp_schema())
       then 'it has temporary objects'
-    when exists (select from pg_class where relpersistence = 'u'
-      and case relkind when 'r' then pg_relation_size(oid) > 0 else relkind = 'S' end)
-      then 'its database has unlogged tables or sequences, which begin anew there'
   end,
   encode(convert_to(json_build_object(
     'settings', (select json_object_agg(name, setting) from settings where source = 'session'),
     'defaults', (select json_agg(defaults) from defaults),
-    'suspects', (select coalesce(json_agg(suspects), '[]') from suspects),
     'sessionUser', session_user, 'role', current_setting('role'), 'encoding', current_setting('client_encoding'),
     'statements', (select json_agg(s) from
       (select name, statement, parameter_types::oid[]::int8[] as types, from_sql from pg_prepared_statements) s)
@@ -93,8 +70,6 @@ const CAPTURE = `with functions as (
 const CAPTURE_CUSTOM = `select encode(convert_to(coalesce(json_object_agg(name, value), '{}')::text, 'UTF8'), 'hex')
   from json_array_elements_text($1) names (name), current_setting(name, true) value
   where value is not null and name not in (select lower(name) from pg_settings)`;
-/** The variables in which PL/Perl and PL/Python keep values for a session. */
-const SESSION_VARIABLES = String.raw`\m(_SHARED|GD|SD)\M`;
 
 const RESTORE_DEFAULTS = `select pg_catalog.set_config(name, coalesce(value, ''), false)
   from pg_catalog.json_to_recordset($1) old (name text, value text, is_kept bool)
@@ -114,14 +89,14 @@ export function cannotMove(reason: string): SqlFailure {
 export async function captureSession(
   connection: SqlConnection,
   trail: SessionTrail,
+  traitsOfDatabase: () => Promise<DatabaseTraits>,
 ): Promise<SqlSessionState> {
   // The next query replaces the unnamed statement.
   const unnamed = await shapeOf(connection, ['']).catch(() => null);
-  const patterns = [SETS_PARAMETER.source, SETS_HIDDEN_STATE.source, SESSION_VARIABLES];
-  const [obstacle, hex = ''] = await connection.row(CAPTURE, ...patterns);
+  const [obstacle, hex = ''] = await connection.row(CAPTURE);
   if (obstacle !== '') throw new Error(obstacle);
-  const { suspects, ...state } = fromHex<SqlSessionState & { suspects: SuspectFunction[] }>(hex);
-  const names = customNames(trail, suspects);
+  const state = fromHex<SqlSessionState>(hex);
+  const names = customNames(trail, await traitsOfDatabase());
   const custom =
     names.length > 0 && fromHex<object>(await connection.value(CAPTURE_CUSTOM, JSON.stringify(names)));
   // PostgreSQL refuses a statement whose columns have changed. Prepared anew, it would answer with the new ones.
@@ -133,17 +108,13 @@ export async function captureSession(
   return { ...state, settings: { ...state.settings, ...custom }, shapes: { named, unnamed } };
 }
 
-/** The custom parameters that the session or a function may have set. @throws Error if they may have left more */
-function customNames(trail: SessionTrail, suspects: readonly SuspectFunction[]): string[] {
-  const ofFunctions = suspects.flatMap(({ name, body, has_variables, is_used }) => {
-    const inside = new SessionTrail();
-    inside.read(body);
-    const obstacle = has_variables ? 'may have left state in it' : inside.obstacle;
-    if (obstacle !== undefined && (is_used || trail.mayHaveCalled(name)))
-      throw new Error(`the function ${name} ${obstacle}`);
-    return [...inside.names];
-  });
-  return [...trail.names, ...ofFunctions];
+/** The custom parameters that the session or a function may have set. @throws Error if they may have left more, or it would lose rows */
+function customNames(trail: SessionTrail, { hasUnloggedData, names, hazards }: DatabaseTraits): string[] {
+  if (hasUnloggedData)
+    throw new Error('its database has unlogged tables or sequences, which begin anew there');
+  const hazard = hazards.find(({ name, isUsed }) => isUsed || trail.mayHaveCalled(name));
+  if (hazard !== undefined) throw new Error(`the function ${hazard.name} ${hazard.obstacle}`);
+  return [...trail.names, ...names];
 }
 
 function fromHex<Value>(hex: string): Value {

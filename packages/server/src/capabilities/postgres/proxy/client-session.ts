@@ -1,7 +1,7 @@
 /** A client's session at the member that it has connected to. Passes bytes on, and moves to the next primary in a hand-over. */
 
 import type { Duplex } from 'node:stream';
-import { DRAIN_MS } from '@synod/coordination/postgres/limits.ts';
+import { DRAIN_MS, STALL_MS } from '@synod/coordination/postgres/limits.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { readDirectly, writeDirectly } from '@synod/network/sockets/direct-io.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
@@ -39,6 +39,8 @@ export class ProxiedSession {
   private upstream: SessionUpstream | undefined;
   private isMemberStopping = false;
   private hasCommitNotice = false;
+  /** Set while a hand-over waits for this session's transaction. */
+  private drainTimer: NodeJS.Timeout | undefined;
 
   constructor(
     client: Duplex,
@@ -98,6 +100,7 @@ export class ProxiedSession {
     else if (this.isMemberStopping && (isIdle || isStreaming)) this.end(MEMBER_STOPS);
     else if (mustMove && isStreaming) this.end(cannotMove('it streams WAL'));
     else if (mustMove && isIdle) this.move().catch((error) => this.end(error));
+    else if (mustMove) this.drainTimer ??= setTimeout(this.lost, DRAIN_MS).unref();
   }
 
   private attach(upstream: SessionUpstream): void {
@@ -120,6 +123,8 @@ export class ProxiedSession {
   private detach(): Duplex {
     const { stream } = present(this.upstream, 'only an attached session is detached');
     this.upstream = undefined;
+    clearTimeout(this.drainTimer);
+    this.drainTimer = undefined;
     this.client.unpipe(stream).pause();
     return stream.pause().off('data', this.answered).off('close', this.lost);
   }
@@ -170,17 +175,22 @@ export class ProxiedSession {
 
   private async move(): Promise<void> {
     const old = new SqlConnection(this.detach());
+    const idleSinceMs = performance.now();
+    const { router, tracker } = this;
+    const { database, user = '' } = this.startup.parameters;
+    const capture = () =>
+      captureSession(old, tracker.trail, () => router.traits.of(database || user, old, idleSinceMs));
     let moved: MovedSession;
     try {
       moved = {
-        ...this.tracker.belongings(),
-        state: await withTimeout(captureSession(old, this.tracker.trail), DRAIN_MS, 'reading its state'),
+        ...tracker.belongings(),
+        state: await router.moves.run(() => withTimeout(capture(), STALL_MS, 'reading its state')),
       };
     } catch (error) {
       throw cannotMove((error as Error).message);
     } finally {
       old.close();
     }
-    this.attach(await this.router.toPrimary(this.client, this.startup, moved));
+    this.attach(await router.toPrimary(this.client, this.startup, moved));
   }
 }

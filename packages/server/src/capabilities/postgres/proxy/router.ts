@@ -3,11 +3,15 @@ import type { Duplex } from 'node:stream';
 import { type MemberId, unreachable } from '@synod/consensus';
 import {
   PRIMARY_WAIT_MS,
+  PROGRESS_CHECK_MS,
   QUESTION_MS,
   RETRY_FIRST_MS,
   STARTUP_TIMEOUT_MS,
 } from '@synod/coordination/postgres/limits.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
+import { StacklessError } from '../../../base/runtime/stackless-error.ts';
+import { TraitReadings } from '../moving/database-traits.ts';
+import { MoveTurns } from '../moving/move-turns.ts';
 import type { MovedSession } from '../moving/session-state.ts';
 import { sendRound } from '../roles/archive-source.ts';
 import type { PeerAnswer, PostgresPeerRequest, SqlSessionRequest } from '../roles/peers.ts';
@@ -26,9 +30,14 @@ type ForSession = Extract<PostgresPeerRequest, { kind: 'session' | 'rewind' }>;
 type Question = Exclude<PostgresPeerRequest, ForSession | { kind: 'base' | 'archive' }>;
 
 const UPGRADING = 'the database is being upgraded to a new major version of PostgreSQL. Connect again later';
+const NOT_SERVING = new StacklessError('a primary is being prepared');
 
 export class PrimaryRouter {
+  readonly traits = new TraitReadings();
+  readonly moves = new MoveTurns();
   readonly supervisor: Supervisor;
+  /** When a hand-over last made progress, and when this member last asked the primary about it. */
+  private readonly handOver = { movedAtMs: 0, askedAtMs: 0 };
 
   constructor(supervisor: Supervisor) {
     this.supervisor = supervisor;
@@ -38,20 +47,17 @@ export class PrimaryRouter {
   toPrimary(client: Duplex, startup: StartupRequest, moved?: MovedSession): Promise<SessionUpstream> {
     const major = this.supervisor.parts.archive.state.database?.major;
     return this.retry(client, async () => {
-      const { archive, peers, self } = this.supervisor.parts;
+      const { archive, self } = this.supervisor.parts;
       const { reign, primary = self, phase } = archive.state;
       // A client has learnt the server's version at its login.
       if (moved !== undefined && (phase === 'upgrading' || archive.state.database?.major !== major))
         throw new SqlFailure(SQL_STATE.shutdown, UPGRADING);
-      if (phase !== 'serving') throw new Error('a primary is being prepared');
+      if (phase !== 'serving') throw NOT_SERVING;
       const request: SqlSessionRequest = { kind: 'session', reign, startup, moved };
-      if (primary === self) return { stream: await this.openHere(request), reign };
-      const [, peer] = await peers.open(
-        primary,
-        request,
-        moved === undefined ? QUESTION_MS : PRIMARY_WAIT_MS,
-      );
-      return { stream: peer.release(), reign };
+      if (moved === undefined) return { stream: await this.openAt(primary, request, QUESTION_MS), reign };
+      const stream = await this.moves.run(() => this.openAt(primary, request, PRIMARY_WAIT_MS));
+      this.handOver.movedAtMs = performance.now();
+      return { stream, reign };
     });
   }
 
@@ -123,6 +129,13 @@ export class PrimaryRouter {
     }
   }
 
+  private async openAt(member: MemberId, request: SqlSessionRequest, timeoutMs: number): Promise<Duplex> {
+    const { peers, self } = this.supervisor.parts;
+    if (member === self) return this.openHere(request);
+    const [, peer] = await peers.open(member, request, timeoutMs);
+    return peer.release();
+  }
+
   private async openHere(request: ForSession): Promise<Duplex> {
     const { primary } = this.supervisor;
     if (primary === undefined) throw new Error('the last primary has ended');
@@ -131,14 +144,16 @@ export class PrimaryRouter {
 
   private async retry(client: Duplex, attempt: () => Promise<SessionUpstream>): Promise<SessionUpstream> {
     const { archive, changes, replica } = this.supervisor.parts;
-    const deadline = performance.now() + this.supervisor.patienceMs;
+    const { patienceMs } = this.supervisor;
+    const startMs = performance.now();
     for (;;) {
       try {
         return await attempt();
       } catch (error) {
         if (error instanceof SqlFailure && error.code !== SQL_STATE.cannotConnectNow) throw error;
         if (archive.state.phase === 'upgrading') throw new SqlFailure(SQL_STATE.cannotConnectNow, UPGRADING);
-        if (client.destroyed || performance.now() > deadline) {
+        if (archive.state.phase === 'draining') this.watchDrain();
+        if (client.destroyed || performance.now() > Math.max(startMs, this.handOver.movedAtMs) + patienceMs) {
           const reason =
             replica.status().leader === undefined
               ? 'this member reaches no quorum'
@@ -151,6 +166,20 @@ export class PrimaryRouter {
       }
       await changes.next(RETRY_FIRST_MS);
     }
+  }
+
+  /** Only the primary sees the sessions of all members leave. It keeps its role only as long as they do. */
+  private watchDrain(): void {
+    const { handOver } = this;
+    if (performance.now() - handOver.askedAtMs < PROGRESS_CHECK_MS) return;
+    handOver.askedAtMs = performance.now();
+    this.askPrimary({ kind: 'report' }).then(
+      ({ role }) => {
+        if (role === 'primary') handOver.movedAtMs = performance.now();
+      },
+      // Silence is no progress.
+      () => {},
+    );
   }
 }
 

@@ -6,9 +6,11 @@ import {
   ADMISSION_CHECK_MS,
   DRAIN_MS,
   PRIMARY_SYNC_MS,
+  PROGRESS_CHECK_MS,
   QUESTION_MS,
   SHORT_CHECKPOINT_MS,
   STALL_MS,
+  STOPPING_CHECKPOINT_MS,
 } from '@synod/coordination/postgres/limits.ts';
 import { databaseOf } from '@synod/coordination/postgres/log/log-state.ts';
 import type { WalTimeline } from '@synod/coordination/postgres/log/positions.ts';
@@ -62,6 +64,8 @@ export class Primary {
   private readonly admission = { triedAtMs: Number.NEGATIVE_INFINITY, answeredAtMs: performance.now() };
   /** When the server's files are next synced. */
   private syncAtMs = performance.now() + PRIMARY_SYNC_MS;
+  /** When `writePages` was called. */
+  private leavingSinceMs = performance.now();
   private syncFailure: Error | undefined;
   private readonly brake: WriteBrake;
   private readonly subscriptions: SubscriptionWatch;
@@ -223,6 +227,7 @@ export class Primary {
   /** Writes the changed pages while clients are still served. That leaves little for the checkpoint of the stop. */
   async writePages(): Promise<void> {
     const { server } = this;
+    this.leavingSinceMs = performance.now();
     for (let lastMs = Number.POSITIVE_INFINITY; ; ) {
       const startMs = performance.now();
       const checkpoint = server.withConnection(
@@ -246,7 +251,9 @@ export class Primary {
     reign.propose({ kind: 'drain', successor }, ({ phase }) => phase === 'draining');
     if (!(await changes.until(() => archive.state.phase === 'draining', stretched(this.parts, QUESTION_MS))))
       return false;
-    await changes.until(() => this.sessions.size === 0, DRAIN_MS);
+    // Without a successor the member may be stopping. Its sessions get the time that its checkpoints have left.
+    const stopAtMs = Math.max(performance.now(), this.leavingSinceMs + STOPPING_CHECKPOINT_MS) + DRAIN_MS;
+    await this.whileSessionsLeave(successor === undefined ? stopAtMs : Number.POSITIVE_INFINITY);
     const recorded = withTimeout(this.slots.record(), stretched(this.parts, QUESTION_MS), 'it');
     await bestEffort(this.parts.log, 'record the replication slots before the hand-over', recorded);
     this.close();
@@ -254,6 +261,17 @@ export class Primary {
       (await server.stop()) &&
       withTimeout(this.tap, stretched(this.parts, QUESTION_MS), 'the last WAL').catch(() => false)
     );
+  }
+
+  /** The proxies end open transactions after `DRAIN_MS`. The sessions that are left then are waiting for their turn. */
+  private async whileSessionsLeave(endAtMs: number): Promise<void> {
+    const { sessions, reign, parts } = this;
+    const mayGoOn = (): boolean => reign.isCurrent && !parts.stopped.aborted && performance.now() < endAtMs;
+    while (sessions.size > 0 && mayGoOn()) {
+      const count = sessions.size;
+      const isOver = (): boolean => sessions.size < count || !mayGoOn();
+      if (!(await parts.changes.until(isOver, DRAIN_MS + PROGRESS_CHECK_MS))) return;
+    }
   }
 
   close(): void {
