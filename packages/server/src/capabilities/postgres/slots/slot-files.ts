@@ -17,18 +17,29 @@ import {
   segmentName,
   segmentStart,
 } from '@synod/coordination/postgres/log/positions.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import type { WalArchive } from '../log/archive.ts';
 import type { SeenSlot } from '../replication/commit-probe.ts';
 import { withEpoch } from '../replication/vacuum-holds.ts';
 import type { ServerDirectory } from '../server/server-directory.ts';
+import { restoreMappings } from './rewrite-mappings.ts';
 
 /** Offsets in PostgreSQL's `ReplicationSlotOnDisk`. The checksum covers all that follows it. */
-const AT = { checksum: 4, checked: 8, catalogXmin: 92, restartLsn: 96, confirmedLsn: 112 } as const;
+const AT = {
+  checksum: 4,
+  checked: 8,
+  catalogXmin: 92,
+  restartLsn: 96,
+  invalidated: 104,
+  confirmedLsn: 112,
+  plugin: 129,
+} as const;
+const WAL_REMOVED = 1;
 const IS_LITTLE_ENDIAN = endianness() === 'LE';
 
 /** Undefined: the slot was dropped meanwhile. */
 export function readSlot(data: string, seen: SeenSlot, nextTransactionId: number): LogicalSlot | undefined {
-  const statePath = `pg_replslot/${seen.name}/state`;
+  const statePath = statePathOf(seen);
   const state = contentOf(join(data, statePath));
   if (state === undefined) return undefined;
   const view = new DataView(state.buffer, state.byteOffset, state.length);
@@ -55,20 +66,29 @@ export function readSlot(data: string, seen: SeenSlot, nextTransactionId: number
   };
 }
 
-/** Gives a stopped standby the log's slots, and the WAL for them that it has removed or never had. */
+/** The library that turns a slot's changes into rows. The name has one character for each byte. */
+export function pluginOf(slot: LogicalSlot): string {
+  const state = stateOf(slot);
+  return state.toString('latin1', AT.plugin, state.indexOf(0, AT.plugin));
+}
+
+/**
+ * Gives a stopped standby the log's slots, and the WAL and the files for them that it has removed or never had.
+ * A slot for which the archive lacks something is invalidated. PostgreSQL then gives its reader an error.
+ */
 export async function installSlots(directory: ServerDirectory, archive: WalArchive): Promise<void> {
   const { state } = archive;
-  for (const { files } of state.slots?.list ?? [])
-    for (const [path, content] of Object.entries(files)) {
+  const fromLsn = Math.min(neededBySlots(state, 'lsn'), state.endLsn);
+  await restoreSegments(directory, archive, fromLsn, state.endLsn);
+  const wholeLsn = await restoreMappings(directory, archive, fromLsn);
+  for (const slot of state.slots?.list ?? []) {
+    for (const [path, content] of Object.entries(slot.files)) {
       directory.makeDirectory(join(directory.data, dirname(path)));
       directory.writeFile(`data/${path}`, Buffer.from(content, 'base64'));
     }
-  await restoreSegments(
-    directory,
-    archive,
-    Math.min(neededBySlots(state, 'lsn'), state.endLsn),
-    state.endLsn,
-  );
+    if (slot.needs !== undefined && slot.needs.lsn < wholeLsn)
+      directory.writeFile(`data/${statePathOf(slot)}`, invalidated(stateOf(slot)));
+  }
 }
 
 /** Gives a stopped server the whole segments of this span that it lacks, as far as the archive has them. */
@@ -92,6 +112,23 @@ export async function restoreSegments(
     directory.writeFile(name, archive.files.readSegment(database, start, endLsn));
     await nextTurn();
   }
+}
+
+/** As PostgreSQL marks a slot whose WAL it has removed. Version 15 has a position in the field, and later ones a cause. */
+function invalidated(state: Buffer): Buffer {
+  const view = new DataView(state.buffer, state.byteOffset, state.length);
+  view.setBigUint64(AT.restartLsn, 0n);
+  view.setUint32(AT.invalidated, WAL_REMOVED, IS_LITTLE_ENDIAN);
+  view.setUint32(AT.checksum, crc32c(state, AT.checked), IS_LITTLE_ENDIAN);
+  return state;
+}
+
+function stateOf(slot: LogicalSlot): Buffer {
+  return Buffer.from(present(slot.files[statePathOf(slot)], 'a recorded slot has a state'), 'base64');
+}
+
+function statePathOf({ name }: { readonly name: string }): string {
+  return `pg_replslot/${name}/state`;
 }
 
 function contentOf(path: string): Buffer | undefined {
