@@ -110,6 +110,13 @@ groups:
         annotations:
           summary: The primary of PostgreSQL changes often.
           description: Read the members' logs.
+      - alert: SynodPostgresNearsWraparound
+        expr: max by (job) (synod_postgres_transaction_id_age{job=~".*synod.*"}) > 1500000000
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: PostgreSQL has old transaction ids, and will refuse writes when their age reaches 2.1 billion.
+          description: Run `synod health`. It names the database, and what holds its vacuum back.
       - alert: SynodSlowDisk
         expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*synod.*"}[5m])) > 0.025
         for: 10m

@@ -90,7 +90,7 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
         ),
         // `--short` would skip most tests of these suites.
         ...suites
-          .filter(({ name }) => /^postgres-(rewind|transfer|undo|restored-subscriptions)$/.test(name))
+          .filter(({ name }) => /^postgres-(checks|rewind|transfer|undo|restored-subscriptions)$/.test(name))
           .map((suite) => suiteStep(suite, TARGETS[protocolOf(suite.name)])),
       ],
     },

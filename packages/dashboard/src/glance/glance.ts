@@ -53,6 +53,7 @@ export interface DatabaseVitals {
   readonly walPosition: number | undefined;
   readonly lagBytes: number | undefined;
   readonly archiveBytes: number | undefined;
+  readonly transactionIdAge?: number | undefined;
 }
 
 export interface GlanceReplica {

@@ -1,7 +1,8 @@
 /** PostgreSQL's primary and standbys. */
+import { diagnose } from '../glance/diagnosis.ts';
 import { type GlanceMember, highest, siteOf } from '../glance/glance.ts';
 import type { ViewProps } from '../page/live-overview.ts';
-import { Badge, Card, Facts, Heading } from '../parts/blocks.tsx';
+import { Badge, Card, Facts, Heading, Notice } from '../parts/blocks.tsx';
 import { type PageColumn, Table } from '../parts/table.tsx';
 import { bytesText, countText, listText, UNKNOWN } from '../text/quantities.ts';
 
@@ -21,12 +22,18 @@ export function Postgres({ overview }: ViewProps) {
   return (
     <>
       <Heading title="PostgreSQL" about="Clients reach the primary through any member." />
+      {diagnose(overview)
+        .filter(({ fact }) => /PostgreSQL|subscription/.test(fact))
+        .map((finding) => (
+          <Notice {...finding} />
+        ))}
       <Facts
         form="tiles"
         of={{
           Primary: listText(inRole('primary')) || UNKNOWN,
           Standbys: inRole('standby').length,
           Takeovers: countText(highest(overview, ({ database }) => database?.takeovers)),
+          'Transaction id age': countText(highest(overview, ({ database }) => database?.transactionIdAge)),
           'WAL position': positionText(highest(overview, ({ database }) => database?.walPosition)),
         }}
       />

@@ -12,7 +12,16 @@ tests:
           series: 'synod_health_findings{job="synod",instance="m1",severity="failure"}',
           values: 0 1 0x10 2x10,
         }
+      - { series: 'synod_postgres_transaction_id_age{job="synod",instance="m1"}', values: 2e8x20 16e8x20 }
     alert_rule_test:
+      - { eval_time: 20m, alertname: SynodPostgresNearsWraparound, exp_alerts: [] }
+      - eval_time: 35m
+        alertname: SynodPostgresNearsWraparound
+        exp_alerts:
+          - exp_labels: { job: synod, severity: critical }
+            exp_annotations:
+              summary: PostgreSQL has old transaction ids, and will refuse writes when their age reaches 2.1 billion.
+              description: Run `synod health`. It names the database, and what holds its vacuum back.
       - { eval_time: 6m, alertname: SynodDegraded, exp_alerts: [] }
       - { eval_time: 2m, alertname: SynodFailing, exp_alerts: [] }
       - { eval_time: 20m, alertname: SynodAllMembersDown, exp_alerts: [] }

@@ -23,5 +23,6 @@ async function databaseVitals(metrics: MetricFamilies): Promise<DatabaseVitals |
     walPosition: await read('wal_position_bytes'),
     lagBytes: await read('replay_lag_bytes'),
     archiveBytes: await read('archive_bytes'),
+    transactionIdAge: await read('transaction_id_age'),
   };
 }

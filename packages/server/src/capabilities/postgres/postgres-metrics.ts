@@ -24,6 +24,14 @@ export function addPostgresMetrics(
     ROLES.map((role) => [{ role }, Number(role === current()?.role)]),
   );
   metrics.gauge('synod_postgres_sessions', "Clients' sessions through this member.", sessions);
+  metrics.gauges(
+    'synod_postgres_transaction_id_age',
+    'The age of the oldest unfrozen transaction id. PostgreSQL refuses writes at 2.1 billion.',
+    () => {
+      const age = current()?.checks.report().transactionIdAge;
+      return age === undefined ? [] : [[{}, age]];
+    },
+  );
   add(
     'counters',
     'synod_postgres_takeovers_total',

@@ -20,12 +20,13 @@ import { groupDirectory } from '@synod/runtime/volume/group-directory.ts';
 import { type GroupLog, remainsQuestion } from '../../engine/groups/groups-api.ts';
 import type { BackupShare, BackupUnderWay } from '../../host/contract/backup.ts';
 import type { RunningCapability } from '../../host/contract/capability.ts';
-import { degraded, failure, type HealthFinding, membersOf } from '../../host/health.ts';
+import { type HealthFinding, membersOf } from '../../host/health.ts';
 import type { BasicHost } from '../../host/host.ts';
 import { loginEndQuestion, secretsQuestion } from '../../host/old-secrets.ts';
 import { ArchiveBackup, REPLAYS_DIRECTORY } from './backup/archive-backup.ts';
 import { ArchiveService } from './backup/archive-service.ts';
 import { WalHold } from './backup/wal-hold.ts';
+import { databaseFindings } from './checks/findings.ts';
 import type { WalArchive } from './log/archive.ts';
 import { openArchive, openArchiveGroup } from './log/archive-group.ts';
 import { diskOfGroup } from './log/database-group.ts';
@@ -35,17 +36,15 @@ import { ProxiedSession } from './proxy/client-session.ts';
 import { DeletedUsers } from './proxy/deleted-users.ts';
 import { loginPace } from './proxy/login-pace.ts';
 import { OperatorService } from './proxy/operator.ts';
-import { OPERATOR_PARAMETER, type PostgresStatus } from './proxy/operator-requests.ts';
+import { OPERATOR_PARAMETER } from './proxy/operator-requests.ts';
 import { PasswordRotation } from './proxy/password-rotation.ts';
 import { hangUp, PrimaryRouter } from './proxy/router.ts';
 import { VacuumHolds } from './replication/vacuum-holds.ts';
 import { snapshotReceivers } from './roles/archive-source.ts';
 import { equip } from './roles/equipment.ts';
-import { haltFindings } from './roles/halted-subscriptions.ts';
 import { PostgresPeers } from './roles/peers.ts';
 import type { RoleParts } from './roles/role-parts.ts';
 import { Supervisor } from './roles/supervisor.ts';
-import { buildFindings } from './server/builds.ts';
 import { ServerDirectory } from './server/server-directory.ts';
 import { GROUP_NAME, type PostgresSettings, WITHOUT_JOBS, walSizesFor } from './settings/settings.ts';
 import type { MessageStream } from './wire/message-stream.ts';
@@ -368,34 +367,4 @@ export class Postgres implements RunningCapability {
     stream.once('close', () => this.sessions.delete(session));
     if (this.isLeaving) session.endWhenIdle();
   }
-}
-
-/** @param without names of members */
-function databaseFindings({ primary, members }: PostgresStatus, without: readonly string[]): HealthFinding[] {
-  const remedy =
-    "A start or a takeover needs some seconds, and a new copy longer. If it lasts, see `synod postgres status` and the member's log.";
-  const left = members.filter(({ name }) => !without.includes(name));
-  const findings = left.flatMap(({ name, role, problem, failsLogins }) => {
-    if (problem !== undefined)
-      return (failsLogins ? failure : degraded)(`PostgreSQL at ${name}: ${problem}.`, remedy);
-    return role === 'primary' || role === 'standby' || role === 'witness'
-      ? []
-      : degraded(`PostgreSQL at ${name} is ${role}.`, remedy);
-  });
-  findings.push(
-    ...buildFindings(left, primary),
-    ...members.flatMap(({ haltedSubscriptions }) => haltFindings(haltedSubscriptions)),
-  );
-  if (members.some(({ role }) => role === 'upgrading'))
-    return [
-      failure(
-        'PostgreSQL is being upgraded, and takes no writes.',
-        '`synod postgres upgrade` shows the progress.',
-      ),
-      ...findings,
-    ];
-  if (primary === undefined) return [failure('PostgreSQL has no primary.', remedy), ...findings];
-  if (without.includes(primary) && !left.some(({ role }) => role === 'standby'))
-    return [failure(`No standby of PostgreSQL is ready to take over from ${primary}.`, remedy), ...findings];
-  return findings;
 }

@@ -1,5 +1,6 @@
 /** `synod postgres status` and `synod postgres hand-over`. */
 import { alignedText } from '../../../terminal/process/help-layout.ts';
+import { checkFindings } from '../checks/findings.ts';
 import type { OperatorAnswer, OperatorRequest, PostgresStatus } from '../proxy/operator-requests.ts';
 import { connectAsOperator, type DatabaseUrlOption, databaseUrl } from './database-url.ts';
 
@@ -25,16 +26,19 @@ export async function askMember<Request extends OperatorRequest>(
   return connection.nextJson<OperatorAnswer<Request>>().finally(() => connection.close());
 }
 
-function statusText({ members, timeline, lsn }: PostgresStatus): string {
+function statusText({ primary, members, timeline, lsn }: PostgresStatus): string {
   const size = (bytes: number | undefined): string =>
     bytes === undefined ? '' : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
-  const rows = members.map(({ name, role, version = '', lagBytes, freeBytes, problem = '' }) => [
+  const rows = members.map(({ name, role, version = '', lagBytes, freeBytes, problem, misfit }) => [
     name,
     role,
     version,
     size(lagBytes),
     size(freeBytes),
-    problem,
+    problem ?? (misfit === undefined ? '' : 'another member suits the databases better'),
   ]);
-  return `${alignedText([['MEMBER', 'ROLE', 'VERSION', 'LAG', 'FREE', 'PROBLEM'], ...rows])}\nA quorum has the WAL up to ${lsn}, on timeline ${timeline}.\n`;
+  const findings = checkFindings(members, primary).map(
+    ({ severity, problem, remedy }) => `\n${severity}: ${problem}\n  ${remedy}\n`,
+  );
+  return `${alignedText([['MEMBER', 'ROLE', 'VERSION', 'LAG', 'FREE', 'PROBLEM'], ...rows])}\nA quorum has the WAL up to ${lsn}, on timeline ${timeline}.\n${findings.join('')}`;
 }

@@ -48,7 +48,15 @@ export interface PostgresMemberStatus
   extends Partial<
     Pick<
       PostgresReport,
-      'version' | 'build' | 'freeBytes' | 'problem' | 'failsLogins' | 'haltedSubscriptions'
+      | 'version'
+      | 'build'
+      | 'freeBytes'
+      | 'problem'
+      | 'failsLogins'
+      | 'haltedSubscriptions'
+      | 'misfit'
+      | 'findings'
+      | 'transactionIdAge'
     >
   > {
   readonly name: string;

@@ -125,6 +125,9 @@ export class OperatorService {
         problem,
         ...(failsLogins && { failsLogins }),
         ...(haltedSubscriptions?.length && { haltedSubscriptions }),
+        misfit: report.misfit,
+        ...(report.findings?.length && { findings: report.findings }),
+        transactionIdAge: report.transactionIdAge,
         lagBytes: role === 'standby' ? Math.max(0, endLsn - lsn) : undefined,
       };
     };
@@ -188,9 +191,7 @@ export class OperatorService {
     const { reign, primary } = archive.state;
     if (name !== undefined && to === primary) return name;
     if ((await this.router.askPrimary({ kind: 'handOver', to })) !== true)
-      throw new Error(
-        `${name === undefined ? 'no member is' : `${name} is not`} ready to take over. See "synod postgres status"`,
-      );
+      throw new Error(await this.whyNotReady(name));
     const isDone = (): boolean => archive.state.reign > reign && archive.state.phase === 'serving';
     for (let busyAtMs = performance.now(); !(await changes.until(isDone, QUESTION_MS)); ) {
       // There is no primary for a part of the hand-over.
@@ -201,6 +202,13 @@ export class OperatorService {
     }
     const successor = present(archive.state.primary, 'every reign has a primary');
     return names.get(successor) ?? successor;
+  }
+
+  private async whyNotReady(name: string | undefined): Promise<string> {
+    const member = (await this.status()).members.find((one) => one.name === name);
+    const role = member?.role === 'standby' || member === undefined ? undefined : `it is ${member.role}`;
+    const reason = member?.problem ?? member?.misfit ?? role;
+    return `${name === undefined ? 'no member is' : `${name} is not`} ready to take over${reason === undefined ? '' : `: ${reason}`}. See "synod postgres status"`;
   }
 
   /** Sends everything that was committed before the request. */

@@ -5,6 +5,7 @@
 import { listText } from '@synod/coordination/order/list-text.ts';
 import type { DatabaseRestoration } from '@synod/coordination/postgres/log/log-state.ts';
 import { type HealthFinding, warning } from '../../../host/health.ts';
+import { listDatabases } from '../checks/databases.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { loadsPglogical } from '../settings/settings.ts';
 import { SQL_STATE, SqlFailure } from '../wire/messages.ts';
@@ -18,8 +19,6 @@ export const markOf = ({ id }: DatabaseRestoration): string => `restore_${id}`;
 /** With the original's connection or slot, dropping a copy's subscription would drop that slot at the publisher. */
 const NOWHERE = "'host=/detached'";
 const OF_PGLOGICAL = ' (pglogical)';
-/** A limit of -2 marks a database whose DROP was interrupted. */
-const DATABASES = `select encode(namesend(datname), 'hex') from pg_database where datallowconn and datconnlimit <> -2`;
 
 /** Call it in the mark's transaction. The catalogue is shared, so this also reaches databases that take no connections. */
 export async function haltBuiltIn(connection: SqlConnection, { isCopy }: DatabaseRestoration): Promise<void> {
@@ -93,11 +92,7 @@ async function withPglogical(
   work: (connection: SqlConnection) => Promise<void>,
 ): Promise<void> {
   if (!loadsPglogical(settings.parameters)) return;
-  const databases = await server.withConnection(
-    (connection) => connection.query(DATABASES),
-    BEYOND_MAX_CONNECTIONS,
-  );
-  for (const name of databases.map(([hex = '']) => Buffer.from(hex, 'hex'))) {
+  for (const { name, startupName } of await server.withConnection(listDatabases, BEYOND_MAX_CONNECTIONS)) {
     let isOpen = false;
     const workIfInstalled = async (connection: SqlConnection): Promise<void> => {
       isOpen = true;
@@ -105,7 +100,7 @@ async function withPglogical(
         await work(connection);
     };
     await server
-      .withConnection(workIfInstalled, { ...BEYOND_MAX_CONNECTIONS, database: name.toString('latin1') })
+      .withConnection(workIfInstalled, { ...BEYOND_MAX_CONNECTIONS, database: startupName })
       .catch((error) => {
         if (isOpen || !(error instanceof SqlFailure) || error.code === SQL_STATE.tooManyConnections)
           throw error;

@@ -4,6 +4,8 @@ import type { MemberId } from '@synod/consensus';
 import type { BaseCopy } from '@synod/coordination/postgres/log/log-state.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
+import type { HealthFinding } from '../../../host/health.ts';
+import type { NeedPlace } from '../checks/need-trials.ts';
 import type { MovedSession } from '../moving/session-state.ts';
 import type { BuildFacts } from '../server/builds.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
@@ -89,6 +91,10 @@ export interface PostgresReport {
   readonly haltedSubscriptions?: readonly string[] | undefined;
   /** Why another voter would serve the databases better. */
   readonly misfit?: string | undefined;
+  /** What its machine lacks for the databases, and the keys of what other voters lack and it has. Undefined: it runs no checks. */
+  readonly needs?: { readonly lacks: readonly NeedPlace[]; readonly proven: readonly string[] } | undefined;
+  /** Of its checks. Each problem continues the words "PostgreSQL at NAME:". */
+  readonly findings?: readonly HealthFinding[] | undefined;
   /** That of the oldest unfrozen transaction id in any database. */
   readonly transactionIdAge?: number | undefined;
 }

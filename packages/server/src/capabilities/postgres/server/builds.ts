@@ -26,22 +26,42 @@ const FUNCTIONS = {
   zstd: 'ZSTD_compress',
 };
 
-export async function buildFactsOf(directory: string): Promise<BuildFacts & { hasCronSwitch: boolean }> {
+export async function buildFactsOf(
+  directory: string,
+): Promise<BuildFacts & { hasCronSwitch: boolean; extensionDirectory: string }> {
   const server = await readFile(join(directory, 'postgres'), 'latin1');
   const features = Object.entries(FUNCTIONS).flatMap(([name, symbol]) =>
     server.includes(symbol) ? name : [],
   );
   const icu = /ucol_open_(\d+)/.exec(server)?.[1];
-  const files = await extensionFilesOf(directory);
-  const extensions = files.flatMap((name) => /^([^.]+)\.control$/.exec(name)?.[1] ?? []).sort();
+  const extensionDirectory = await extensionDirectoryOf(directory);
+  const files: string[] = await readdir(extensionDirectory).catch(() => []);
   return {
     features,
-    extras: [...(icu === undefined ? [] : [`ICU ${Number(icu)}`]), ...extensions],
+    extras: [...(icu === undefined ? [] : [`ICU ${Number(icu)}`]), ...extensionsAmong(files)],
+    extensionDirectory,
     hasCronSwitch: files.includes('pg_cron--1.5--1.6.sql'),
   };
 }
 
-async function extensionFilesOf(directory: string): Promise<string[]> {
+/** Extensions are installed while the member runs. */
+export async function currentBuild({
+  features,
+  extras,
+  extensionDirectory,
+}: BuildFacts & { readonly extensionDirectory?: string }): Promise<BuildFacts> {
+  const files = await readdir(extensionDirectory ?? '').catch(() => []);
+  return {
+    features,
+    extras: [...extras.filter((name) => name.startsWith('ICU ')), ...extensionsAmong(files)],
+  };
+}
+
+function extensionsAmong(files: readonly string[]): string[] {
+  return files.flatMap((name) => /^([^.]+)\.control$/.exec(name)?.[1] ?? []).sort();
+}
+
+async function extensionDirectoryOf(directory: string): Promise<string> {
   const shared = await promisify(execFile)(join(directory, 'pg_config'), ['--sharedir'], {
     timeout: STALL_MS,
     killSignal: 'SIGKILL',
@@ -49,7 +69,7 @@ async function extensionFilesOf(directory: string): Promise<string[]> {
     ({ stdout }) => stdout.trim(),
     () => join(directory, '..', 'share', 'postgresql'),
   );
-  return await readdir(join(shared, 'extension')).catch(() => []);
+  return join(shared, 'extension');
 }
 
 /** Why a build cannot read the files of a database. Undefined: it can, or there is no database. */
@@ -74,7 +94,7 @@ export function buildFindings(
   const builds = members.flatMap(({ name, build }) => (build === undefined ? [] : { name, ...build }));
   const all = builds.flatMap(({ features, extras }) => [...features, ...extras]);
   const written = builds.find(({ name }) => name === primary)?.features ?? [];
-  const remedy = 'Install the same build and extensions on every member, and restart them one at a time.';
+  const remedy = 'Install the same build and extensions on every member. Only another build needs a restart.';
   return builds.flatMap(({ name, features, extras }) => {
     const unreadable = without(written, features).join(', ');
     if (unreadable !== '')

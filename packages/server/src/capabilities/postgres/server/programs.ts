@@ -15,6 +15,7 @@ export interface PostgresPrograms extends BuildFacts {
   readonly major: number;
   /** It has a pg_cron that knows `cron.launch_active_jobs`. */
   readonly hasCronSwitch: boolean;
+  readonly extensionDirectory?: string;
   /** Undefined: the programs run as this process's user. */
   readonly account: SystemAccount | undefined;
 }
