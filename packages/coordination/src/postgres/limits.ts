@@ -30,10 +30,17 @@ export const ACKNOWLEDGE_MS = 10;
 
 /** Long statements are paused while the log lacks much of the primary's WAL. */
 export const PACING = {
-  /** Beyond this backlog, those with a transaction id are paused. */
+  /** Beyond this backlog, those that write are paused. */
   writersBytes: 8 * MIB,
-  /** Beyond this one, all are. A vacuum and the first read of new rows write WAL without an id. */
-  allBytes: 24 * MIB,
+  /** All that work count as writers once the WAL has grown by this much, for this long, without a known cause. */
+  hiddenBytes: 24 * MIB,
+  hiddenMs: 500,
+  /** While the WAL grows, the pacer looks for its writers this often. */
+  sampleMs: 1,
+  /** One that was stopped inside a short lock runs on for this long. */
+  nudgeMs: 1,
+  /** They all do if another process has waited this long for such a lock. */
+  blockedMs: 50,
   /** A statement counts as long when it or its transaction has this age. */
   longMs: 20,
   /** When the backlog is gone, they first run in slices of this length. A scan can write 10 MB of WAL in a slice. */

@@ -6,7 +6,7 @@ import { connect, eventually, PostgresCluster, SUITE_TIMEOUT_MS, skipLong, value
 import { flood, pausedFlood } from './faults.ts';
 
 const NO_PACER =
-  "select 1 from pg_stat_activity where query like 'select pid, backend_xid%' having count(*) = 0";
+  "select 1 from pg_stat_activity where query like 'select (select pg_current_wal_insert_lsn()), pid%' having count(*) = 0";
 
 test('a long statement stays close to the log', {
   skip: skipLong,

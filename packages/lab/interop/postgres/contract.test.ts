@@ -17,6 +17,8 @@ const SETTINGS: PostgresSettings = {
   password: 'secret',
   parameters: {},
   freeBytesMin: 0,
+  readsMemory: true,
+  pausesWriters: true,
 };
 
 async function query({ running }: TestMember, sql: string): Promise<string[][]> {

@@ -49,6 +49,7 @@ export const SUITES: SuiteFolder = {
     },
     faults: { isSample: true },
     settings: { isSample: true },
+    switches: { isSample: true },
   },
 };
 

@@ -80,6 +80,8 @@ test('lists the flags that etcd’s table lacks', () => {
       'postgres-settings',
       'postgres-user',
       'postgres-min-free-bytes',
+      'postgres-read-memory',
+      'postgres-pause-writers',
       'listen-zookeeper-urls',
       'zookeeper-config-file',
       'zookeeper-settings',

@@ -26,7 +26,8 @@ const SETTINGS = namesIn(`
   consul-check-targets consul-script-checks dns-domain dns-alt-domain dns-negative-ttl dns-only-passing
   dns-enable-truncate dns-udp-answer-limit dns-a-record-limit dns-recursors dns-node-ttl dns-service-ttls
   sqs-region sqs-account sqs-allow-unsigned sqs-cooldowns queue-names-in-metrics queue-groups s3-region
-  s3-domains files-allow-anonymous files-reserve-bytes postgres-settings postgres-min-free-bytes`);
+  s3-domains files-allow-anonymous files-reserve-bytes postgres-settings postgres-min-free-bytes
+  postgres-read-memory postgres-pause-writers`);
 
 const RESERVED = namesIn(`
   access-key-file discovery-srv discovery-srv-name discovery-token discovery-endpoints

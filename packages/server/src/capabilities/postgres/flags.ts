@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { onlyLineOf } from '@synod/network/files/file-text.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
 import { type FlagReader, flag, type GivenValue } from '../../base/flags/flag-table.ts';
-import { countOf, invalid, listenUrlsOf } from '../../base/flags/flag-values.ts';
+import { booleanOf, countOf, invalid, listenUrlsOf } from '../../base/flags/flag-values.ts';
 import type { ConfigureContext, Configured } from '../../host/contract/capability.ts';
 import {
   binDirectoryOf,
@@ -51,6 +51,18 @@ export const POSTGRES_FLAGS = {
     scope: 'cluster',
     help: 'with less free disk space, PostgreSQL becomes read-only even above --min-free-bytes',
   }),
+  'postgres-read-memory': flag({
+    kind: 'boolean',
+    default: 'true',
+    scope: 'cluster',
+    help: 'read PostgreSQL’s memory to release answers sooner; false: ask it by SQL',
+  }),
+  'postgres-pause-writers': flag({
+    kind: 'boolean',
+    default: 'true',
+    scope: 'cluster',
+    help: 'pause the processes of bulk loads by signals, so that other sessions wait less',
+  }),
 };
 
 type Values = FlagReader<typeof POSTGRES_FLAGS>;
@@ -76,6 +88,8 @@ export function configurePostgres(values: Values, sources: ConfigureContext): Co
     password: passwordIn(values.of('postgres-password-file'), sources),
     parameters: parametersOf(values.of('postgres-settings')),
     freeBytesMin: countOf(values.of('postgres-min-free-bytes'), 0),
+    readsMemory: booleanOf(values.of('postgres-read-memory')),
+    pausesWriters: booleanOf(values.of('postgres-pause-writers')),
   };
   return { settings, urls };
 }

@@ -88,13 +88,14 @@ export class Primary {
       const sighting = await probe.measure();
       return { lsn: sighting.lsn, recorded: this.slots.cover(sighting) };
     });
-    openWalMemory(server).then(
-      (memory) => {
-        this.gate.lookout = new WalLookout(memory);
-      },
-      ({ message }: Error) =>
-        parts.log.info(`PostgreSQL's answers take longer, because its memory cannot be read: ${message}`),
-    );
+    if (parts.settings.readsMemory)
+      openWalMemory(server).then(
+        (memory) => {
+          this.gate.lookout = new WalLookout(memory);
+        },
+        ({ message }: Error) =>
+          parts.log.info(`PostgreSQL's answers take longer, because its memory cannot be read: ${message}`),
+      );
     void applySlotLimit(parts.settings.parameters, { server, reign, probe });
     const broke = ({ message }: Error): void =>
       parts.log.warn(`reads PostgreSQL's WAL again after an error: ${message}`);
@@ -106,12 +107,16 @@ export class Primary {
       fromLsn: timeline.startLsn,
       broke,
       holds: parts.holds,
-      sawFlushed: this.pacer.sawFlushed,
+      ...(parts.settings.pausesWriters && { sawFlushed: this.pacer.sawFlushed }),
       // A session that waits has not answered yet, so its commit usually lies beyond the gate's position.
       isAwaited: (lsn) => this.subscriptions.areRunning || lsn > this.gate.awaitedLsn,
     });
     this.gate.hold(() => {});
     this.brake = new WriteBrake(parts, { server, reign, keeper, gate: this.gate });
+  }
+
+  get readsMemory(): boolean {
+    return this.gate.lookout !== undefined;
   }
 
   /** Why new sessions fail, if they do. */

@@ -15,6 +15,10 @@ export interface PostgresSettings {
   readonly parameters: ServerParameters;
   /** With less free space on the primary's disk, transactions are read-only by default. */
   readonly freeBytesMin: number;
+  /** Whether the gate may read the primary's WAL buffers. Otherwise it asks by SQL before each answer. */
+  readonly readsMemory: boolean;
+  /** Whether the primary's long statements may be paused while the log lacks much of their WAL. */
+  readonly pausesWriters: boolean;
 }
 
 /** As in postgresql.conf, by names in lower case. */
