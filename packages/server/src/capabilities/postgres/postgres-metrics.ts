@@ -46,6 +46,18 @@ export function addPostgresMetrics(
   );
   add(
     'gauges',
+    'synod_postgres_reads_memory',
+    "1 if this member is the primary, and reads PostgreSQL's memory to release answers.",
+    ({ primary }) => Number(primary?.readsMemory ?? false),
+  );
+  add(
+    'counters',
+    'synod_postgres_paused_statements_total',
+    'Statements that this member has paused since it became the primary, because the log lacked their WAL.',
+    ({ primary }) => primary?.pacer.pausedStatements ?? 0,
+  );
+  add(
+    'gauges',
     'synod_postgres_wal_position_bytes',
     'The end of the WAL that a quorum has.',
     ({ parts }) => parts.archive.state.endLsn,
