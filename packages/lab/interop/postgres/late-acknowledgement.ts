@@ -1,4 +1,4 @@
 /** `node --import` of this file lets the tap acknowledge only what it thinks is awaited. A wrong guess then hangs. */
 import { editSources, limit } from '../../crash-images/source-edits.ts';
 
-editSources([limit('postgres/settings/limits.ts', 'ACKNOWLEDGE_MS', 3_600_000)]);
+editSources([limit('postgres/limits.ts', 'ACKNOWLEDGE_MS', 3_600_000)]);
