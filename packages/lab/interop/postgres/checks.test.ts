@@ -95,6 +95,8 @@ describe('PostgreSQL with a database that has a past', { skip, timeout: SUITE_TI
       update pg_collation set collversion = '1.0' where collname = 'de-x-icu'`,
       SHOP,
     );
+    await sql("create database swedish template template0 locale_provider libc locale 'C'");
+    await sql("update pg_database set datcollate = 'xx_XX' where datname = 'swedish'");
     await sql("create subscription feed connection 'host=/nowhere' publication p with (connect = false)");
     await sql('alter subscription feed enable');
     // The slot has to read a row of the catalogue that the transaction has replaced, and VACUUM FULL has moved.
@@ -113,7 +115,7 @@ describe('PostgreSQL with a database that has a past', { skip, timeout: SUITE_TI
     for (const { name } of cluster.others(first))
       await healthSays(
         new RegExp(
-          `^degraded: PostgreSQL at ${name}: it lacks the library vector for the database ${SHOP}`,
+          `^degraded: PostgreSQL at [^:]*${name}[^:]*: it lacks the library vector for the database ${SHOP}`,
           'm',
         ),
       );
@@ -131,6 +133,8 @@ describe('PostgreSQL with a database that has a past', { skip, timeout: SUITE_TI
     await healthSays(/^warning: .* it lacks the text search dictionary public.words .*klingon/m);
     await healthSays(/^warning: .* it lacks version 1.0 of the collation "de-x-icu" .*this machine has \d/m);
     await healthSays(/^warning: .* the subscription feed in the database postgres fails/m);
+    await healthSays(/^warning: .* it lacks the locale xx_XX.* for the database swedish/m);
+    await sql('drop database swedish');
     await healthSays(/^warning: .* the setting ssl_ciphers has no effect/m);
     await sql('alter subscription feed disable');
   });

@@ -1,4 +1,6 @@
 /** Turns the members' reports into findings, for `synod health` and `synod postgres status`. */
+import { listText } from '@synod/coordination/order/list-text.ts';
+import { present } from '@synod/coordination/state/present.ts';
 import { degraded, failure, type HealthFinding } from '../../../host/health.ts';
 import type { PostgresMemberStatus, PostgresStatus } from '../proxy/operator-requests.ts';
 import { haltFindings } from '../roles/halted-subscriptions.ts';
@@ -39,10 +41,16 @@ export function checkFindings(
   members: readonly PostgresMemberStatus[],
   primary: string | undefined,
 ): HealthFinding[] {
+  const all = members.flatMap(({ name, findings = [] }) => findings.map((finding) => ({ name, finding })));
+  const alike = Map.groupBy(all, ({ finding }) => JSON.stringify(finding));
   return [
-    ...members.flatMap(({ name, findings = [] }) =>
-      findings.map((finding) => ({ ...finding, problem: `PostgreSQL at ${name}: ${finding.problem}` })),
-    ),
+    ...[...alike.values()].map((group) => {
+      const { finding } = present(group[0], 'a group has a finding');
+      return {
+        ...finding,
+        problem: `PostgreSQL at ${listText(group.map(({ name }) => name))}: ${finding.problem}`,
+      };
+    }),
     ...buildFindings(members, primary),
     ...members.flatMap(({ haltedSubscriptions }) => haltFindings(haltedSubscriptions)),
   ];

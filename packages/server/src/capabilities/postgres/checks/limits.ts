@@ -29,8 +29,9 @@ export const RECOUNT = {
   delayMs: 5_000,
   /** A session begins no further table after this time. */
   sessionMs: 500,
-  /** The rest after a session, as a multiple of its length. */
+  /** The rest after a session, as a multiple of its length, and its limit. */
   restFactor: 4,
+  restMsMax: 60_000,
   /** How often the member looks whether a long statement is in a client's way. */
   yieldMs: 100,
   /** Every database has some sixty small catalogues, which cannot waste much. */

@@ -38,8 +38,8 @@ type Visit = { readonly visited: Visited; readonly key?: string };
 
 /** These say nothing about the machine: a lock, a conflict with the replay, a stop, a limit, or a dropped object. */
 const PASSING = /^(08|25|3[DF]|40|53|57|55P03|42704)/;
-const BAD_LOCALE = '22023';
-const BAD_FILES = /^(58|XX)/;
+/** A login's errors that do. PostgreSQL gives a missing locale the code of an internal error. */
+const BROKEN = /^(22023|58|XX)/;
 
 export class NeedTrials {
   /** Replaced after each change. */
@@ -132,8 +132,8 @@ export class NeedTrials {
         if (key !== undefined && trial !== undefined) await tryNeed(connection, trial, this.trialOf(key));
       });
     } catch (error) {
-      if (error instanceof SqlFailure && (error.code === BAD_LOCALE || BAD_FILES.test(error.code))) {
-        const need = needsOfLogin(database)[error.code === BAD_LOCALE ? 'locale' : 'files'];
+      if (error instanceof SqlFailure && BROKEN.test(error.code)) {
+        const need = needsOfLogin(database)[/locale|collator/.test(error.message) ? 'locale' : 'files'];
         visited.needs = [need];
         this.trialOf(need.key).complaint = error.message;
       }

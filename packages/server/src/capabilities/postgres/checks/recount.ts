@@ -13,7 +13,8 @@ import type { SqlConnection } from '../wire/sql-connection.ts';
 import { type ListedDatabase, runComposed, visit } from './databases.ts';
 import { RECOUNT } from './limits.ts';
 
-const THROTTLED = { statement_timeout: '0', vacuum_cost_delay: '2', vacuum_cost_limit: '200' };
+/** The pacer spares the members' sessions, so this one writes at most 8 MB of pages a second. */
+const THROTTLED = { statement_timeout: '0', vacuum_cost_delay: '10', vacuum_cost_limit: '200' };
 /** A lock, a cancel, a stop or a limit. */
 const PASSING = /^(40|53|55P03|57)/;
 
@@ -93,7 +94,8 @@ export class Recount {
     if (isDone) this.open = this.open.filter((other) => other !== progress);
     if (progress.tasks.length === 0)
       progress.dueAtMs = performance.now() + RECOUNT.delayMs * progress.listings ** 2;
-    this.restsUntilMs = performance.now() + RECOUNT.restFactor * (performance.now() - startMs);
+    this.restsUntilMs =
+      performance.now() + Math.min(RECOUNT.restMsMax, RECOUNT.restFactor * (performance.now() - startMs));
   }
 
   /** Resolves to whether the database is done. */
