@@ -84,7 +84,7 @@ test('PG17 every restore leaves subscriptions off, until the operator resumes th
 
     await valueAt(restored.url, 'alter subscription feed enable');
     await eventually('the subscription runs', () => publisher.calls > 0);
-    await eventually('the warning ends', async () => !/subscription/.test(await healthAt(member)));
+    await eventually('the warning ends', async () => !/turned off/.test(await healthAt(member)));
     await member.stop();
     await restored.start();
     assert.equal(
@@ -130,5 +130,5 @@ test('PG17 a restore leaves the subscriptions of pglogical off too', { skip }, a
   assert.equal(publisher.calls, 0);
   await valueAt(restored.url, "select pglogical.alter_subscription_enable('feed')");
   await eventually('the subscription runs', () => publisher.calls > 0);
-  await eventually('the warning ends', async () => !/subscription/.test(await healthAt(member)));
+  await eventually('the warning ends', async () => !/turned off/.test(await healthAt(member)));
 });
