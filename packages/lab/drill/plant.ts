@@ -8,7 +8,7 @@ export const DRILL_BUGS = {
     drill: 'lose-site',
     file: 'postgres/roles/steering.ts',
     find: 'const choices = others',
-    replacement: `const { Reign } = await import('@synod/coordination/postgres/reign/reign.ts');
+    replacement: `const { Reign } = await import('../reign/reign.ts');
       if (archive.state.primary === parts.self) return;
       if (archive.state.database) return void (await Reign.claim({ ...parts, clock: parts.changes.clock, listeners: new Set() }, archive.state.reign));
       $&`,

@@ -175,6 +175,8 @@ export const USERS_LOOK_MS = 1_000;
 /** The pause after a failure doubles from the first to the last value. */
 export const RETRY_FIRST_MS = 100;
 export const RETRY_LAST_MS = 30_000;
+/** A member rests after its second failure in a row as the primary. A term of `shortMs` or longer ends the row. */
+export const FAILED_TERMS = { shortMs: 60_000, restFirstMs: 5_000, restLastMs: 1_800_000 } as const;
 /** A member that stops spends at most this long on those checkpoints, because service managers kill it after 30 s. */
 export const STOPPING_CHECKPOINT_MS = 15_000;
 /** It waits this long for its whole hand-over. */

@@ -25,7 +25,7 @@ export const POSTGRES_BUGS = [
     'PG14 transaction ids go unseen': ['>= UNLOGGED_IDS_MAX', '>= Infinity'],
     'PG11 changes of slots go unseen': ['memory.haveSlotsChanged()', 'false'],
   }),
-  ...bugsIn('roles/rewind.ts', 'rewind', {
+  ...bugsIn('roles/former-primary.ts', 'rewind', {
     'PG13 files are rewound after a power cut': ['mark.pageCache !== pageCache', 'false'],
   }),
   ...bugsIn('log/log-state.ts', 'upgrade', {

@@ -99,7 +99,10 @@ describe('a major upgrade', {
 
   test('PG15 the old version serves on after pg_upgrade has failed', async () => {
     await sql('create view outdated as select checkpoints_timed from pg_stat_bgwriter');
-    await assert.rejects(upgrade(), /does not accept the schema:\n.*checkpoints_timed/);
+    await assert.rejects(
+      upgrade(),
+      /does not accept the schema:\nview public.outdated in the database "postgres": .*checkpoints_timed.*\nChange/,
+    );
     await assert.rejects(
       upgrade('--no-rehearsal'),
       /stays at PostgreSQL 15.*pg_upgrade has failed.*checkpoints_timed/s,

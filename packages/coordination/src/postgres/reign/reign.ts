@@ -112,6 +112,21 @@ export class Reign {
     this.propose(command, () => this.acceptedLsn >= endLsn, bytes);
   }
 
+  /** Proposes a new database's first base copy. */
+  async seed(
+    pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+    proposed?: (bytes: number) => void,
+  ): Promise<void> {
+    let offset = 0;
+    for await (const piece of pieces) {
+      const end = offset + piece.length;
+      this.propose({ kind: 'seed', offset }, ({ seedBytes }) => seedBytes >= end, piece);
+      offset = end;
+      proposed?.(end);
+      await this.room();
+    }
+  }
+
   /** Waits until more may be proposed. Rejects if the reign is over. */
   async room(): Promise<void> {
     while (this.isCurrent && this.pendingBytes > PROPOSED_BYTES_MAX) await this.progress.next(WATCH_MS);

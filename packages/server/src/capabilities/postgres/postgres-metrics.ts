@@ -1,7 +1,8 @@
 /** The metrics of a member's PostgreSQL (docs/use/postgres.md). */
+
+import { ROLES } from '@synod/coordination/postgres/roles/role-ports.ts';
 import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import { archiveBytes } from './log/archive-image.ts';
-import { ROLES } from './roles/peers.ts';
 import type { Supervisor } from './roles/supervisor.ts';
 
 export function addPostgresMetrics(

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memberId } from '@synod/consensus';
-import { LinkWatch } from '../../../src/capabilities/postgres/roles/link-watch.ts';
+import { LinkWatch } from '@synod/coordination/postgres/roles/link-watch.ts';
 
 const OTHER = memberId('000000000000000b');
 const soundLinks = () => ({ isCutOff: false, betterLinked: [] as (typeof OTHER)[], successor: () => OTHER });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WalLogState } from '@synod/coordination/postgres/log/log-state.ts';
-import { planReuse } from '../../../src/capabilities/postgres/roles/rewind.ts';
+import { planReuse } from '@synod/coordination/postgres/roles/former-primary.ts';
 
 const timelines = [2, 3, 4].map((id) => ({ id, startLsn: 100 * id }));
 const state = { database: { systemId: '7', timelines } } as unknown as WalLogState;

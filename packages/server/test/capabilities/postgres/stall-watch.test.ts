@@ -1,7 +1,7 @@
 /** A primary gives way when its journal or its recovery hangs, and not when it is only slow, idle or alone. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type StallFacts, StallWatch } from '../../../src/capabilities/postgres/roles/stall-watch.ts';
+import { type StallFacts, StallWatch } from '@synod/coordination/postgres/roles/stall-watch.ts';
 
 const CALM: StallFacts = {
   durableIndex: 7,

@@ -9,11 +9,11 @@ import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import type { BaseCopy, WalLogState } from '@synod/coordination/postgres/log/log-state.ts';
 import { Changes } from '@synod/coordination/postgres/reign/changes.ts';
+import { steerAsWitness } from '@synod/coordination/postgres/roles/steering.ts';
 import { until } from '@synod/network/test/until.ts';
 import { CLOCK } from '@synod/runtime/time/waiting.ts';
 import { WalArchive } from '../../../src/capabilities/postgres/log/archive.ts';
 import type { PostgresReport } from '../../../src/capabilities/postgres/roles/peers.ts';
-import { steerAsWitness } from '../../../src/capabilities/postgres/roles/steering.ts';
 import {
   sendBaseCopy,
   Witness,

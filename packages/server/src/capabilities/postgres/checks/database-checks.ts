@@ -1,9 +1,10 @@
 /** Asks a member's running PostgreSQL how well it can serve the user's databases, and what its operator should know. */
 
 import { QUESTION_MS } from '@synod/coordination/postgres/limits.ts';
+import { otherVoters } from '@synod/coordination/postgres/roles/role-ports.ts';
 import { type HealthFinding, warning } from '../../../host/health.ts';
 import type { PostgresReport } from '../roles/peers.ts';
-import { otherVoters, type RoleParts } from '../roles/role-parts.ts';
+import type { RoleParts } from '../roles/role-parts.ts';
 import { type BuildFacts, currentBuild } from '../server/builds.ts';
 import type { ServerProcess } from '../server/server-process.ts';
 import { GROUP_NAME, MEMBER_NAME } from '../settings/settings.ts';

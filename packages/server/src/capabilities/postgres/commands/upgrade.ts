@@ -1,10 +1,11 @@
 /** `synod postgres upgrade`: has the primary upgrade the database, and follows that through whichever member answers. */
 
 import { QUESTION_MS, WATCH_MS } from '@synod/coordination/postgres/limits.ts';
+import type { UpgradeProgress } from '@synod/coordination/postgres/roles/upgrade-attempt.ts';
 import { pollUntil, sleep } from '@synod/runtime/time/waiting.ts';
 import { sayOnStderr } from '../../../terminal/process/say-on-stderr.ts';
 import type { OperatorAnswer, OperatorRequest } from '../proxy/operator-requests.ts';
-import type { UpgradeProgress, UpgradeView } from '../roles/upgrade-terms.ts';
+import type { UpgradeView } from '../roles/upgrade-terms.ts';
 import { UNREACHABLE_MS } from '../upgrade/limits.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 import { connectAsOperator, type DatabaseUrl, type DatabaseUrlOption, databaseUrl } from './database-url.ts';
@@ -15,7 +16,8 @@ interface Options extends DatabaseUrlOption {
   readonly rehearsal: boolean;
 }
 
-const SHOWN_EVERY_BYTES = 256 * 2 ** 20;
+/** A long step shows this often how far it has come. */
+const DETAIL_EVERY_MS = 5_000;
 
 export async function upgrade(options: Options): Promise<void> {
   const { to, check: isCheck = false, rehearsal: rehearses } = options;
@@ -56,16 +58,24 @@ async function untilDecided(members: AnyMember, attempt: UpgradeProgress): Promi
     sayOnStderr('Cancelling. Another Ctrl-C ends this command without waiting for that.');
   };
   process.once('SIGINT', cancel);
-  for (const shown = { lines: 0, bytes: 0 }; ; await sleep(WATCH_MS)) {
+  for (
+    const shown = { lines: 0, atMs: performance.now(), beganMs: performance.now() };
+    ;
+    await sleep(WATCH_MS)
+  ) {
     const asked: string = kind;
     const view = await members.insist({ kind, id, member });
     if (asked === kind && view.progress !== null) kind = 'upgradeProgress';
     const lines = view.progress?.lines.slice(shown.lines) ?? [];
     for (const line of lines) console.log(line);
     shown.lines += lines.length;
-    if (view.seedBytes > shown.bytes + SHOWN_EVERY_BYTES) {
-      shown.bytes = view.seedBytes;
-      console.log(`Copied ${Math.floor(shown.bytes / 2 ** 20)} MiB.`);
+    const nowMs = performance.now();
+    if (lines.length > 0) Object.assign(shown, { atMs: nowMs, beganMs: nowMs });
+    if (nowMs - shown.atMs > DETAIL_EVERY_MS) {
+      shown.atMs = nowMs;
+      console.log(
+        `  ${view.progress?.detail || 'Still working'} (${Math.round((nowMs - shown.beganMs) / 1000)} s)`,
+      );
     }
     const outcome = outcomeOf(attempt, view);
     if (outcome === undefined) continue;

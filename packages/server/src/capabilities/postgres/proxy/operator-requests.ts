@@ -1,6 +1,8 @@
 /** What `synod postgres` asks a member, on a connection that has logged in as a superuser of PostgreSQL. */
+
+import type { UpgradeOrder, UpgradeProgress } from '@synod/coordination/postgres/roles/upgrade-attempt.ts';
 import type { PostgresReport } from '../roles/peers.ts';
-import type { UpgradeOrder, UpgradeProgress, UpgradeView } from '../roles/upgrade-terms.ts';
+import type { UpgradeView } from '../roles/upgrade-terms.ts';
 
 /** A startup message with this parameter asks for the member itself. The value is the version of the requests. */
 export const OPERATOR_PARAMETER = 'synod_operator';

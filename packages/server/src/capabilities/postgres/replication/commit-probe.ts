@@ -2,10 +2,11 @@
 import { parseLsn } from '@synod/coordination/postgres/log/positions.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
+import { isWraparoundStop } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 
 export interface Sighting {
-  /** It is flushed, so the tap will get it. */
+  /** It is flushed, or soon will be, so the tap will get it. */
   readonly lsn: number;
   readonly slots: readonly SeenSlot[];
   /** The oldest rows of the catalogue that the tap's slot holds, without the epoch. Known only if there are slots. */
@@ -29,19 +30,30 @@ const SLOTS = `select json_build_object(
     'heldTransactionId', (select catalog_xmin::text::int8 from pg_replication_slots where slot_name = '${MEMBER_NAME}'),
     'nextTransactionId', pg_snapshot_xmax(pg_current_snapshot())::text::int8)`;
 
+/** At the wraparound stop, the probe tries this often whether it gets a transaction id again. */
+const ID_RETRY_MS = 5_000;
+
+/**
+ * Writes an empty message, and gives its position. Before version 17 only a message with a transaction id is flushed at once.
+ * The WAL writer flushes any other within three times `wal_writer_delay`.
+ * @param takesId in SQL
+ */
+export function flushingMessage(major: number, takesId: string): string {
+  return major >= 17
+    ? "pg_logical_emit_message(false, '', '', true)"
+    : `pg_logical_emit_message(${takesId}, '', '')`;
+}
+
 /**
  * A change is in the WAL before a session can see it. A commit becomes visible by changing the snapshot. A sequence's
  * numbers are visible while the transaction that has logged them is still open, and has an id. In both cases the probe
- * flushes all WAL, by an empty message behind it. Other WAL, such as that of pruning, holds up no answer. Before
- * version 17 only a message in a transaction of its own is flushed.
+ * flushes all WAL, by an empty message behind it. Other WAL, such as that of pruning, holds up no answer.
  */
 function probeSql(major: number): string {
-  const flush =
-    major >= 17 ? "pg_logical_emit_message(false, '', '', true)" : "pg_logical_emit_message(true, '', '')";
-  return `prepare probe(text) as select pg_current_snapshot()::text,
+  return `prepare probe(text, bool) as select pg_current_snapshot()::text,
     case when pg_current_wal_insert_lsn() > pg_current_wal_flush_lsn()
       and (pg_current_snapshot()::text <> $1 or age(pg_snapshot_xmin(pg_current_snapshot())::xid) > 0)
-    then ${flush} else pg_current_wal_flush_lsn() end,
+    then ${flushingMessage(major, '$2')} else pg_current_wal_flush_lsn() end,
     exists (select from pg_get_replication_slots() where ${IS_KEPT}); prepare slots as ${SLOTS}`;
 }
 
@@ -50,6 +62,8 @@ export class CommitProbe {
   private connection: SqlConnection | undefined;
   /** Of the last probe that succeeded. It has only digits, colons and commas. */
   private snapshot = '';
+  private lsn = 0;
+  private withoutIdUntilMs = 0;
   /** Probes run in turn. */
   private last: Promise<unknown> = Promise.resolve();
 
@@ -66,6 +80,7 @@ export class CommitProbe {
   }
 
   private async ask(): Promise<Sighting> {
+    const takesId = performance.now() > this.withoutIdUntilMs;
     try {
       if (this.connection === undefined) {
         this.connection = await this.server.connect({
@@ -76,15 +91,19 @@ export class CommitProbe {
         await this.connection.query(probeSql(this.server.directory.programs.major));
       }
       const [snapshot = '', lsn = '', hasSlots] = await this.connection.row(
-        `execute probe('${this.snapshot}')`,
+        `execute probe('${this.snapshot}', ${takesId})`,
       );
       this.snapshot = snapshot;
+      // The last message may not be flushed yet.
+      this.lsn = Math.max(this.lsn, parseLsn(lsn));
       const seen = hasSlots === 't' ? JSON.parse(await this.connection.value('execute slots')) : NO_SLOTS;
-      return { ...seen, slots: seen.slots ?? [], lsn: parseLsn(lsn) };
+      return { ...seen, slots: seen.slots ?? [], lsn: this.lsn };
     } catch (error) {
       this.connection?.close();
       this.connection = undefined;
-      throw error;
+      if (!takesId || !isWraparoundStop(error)) throw error;
+      this.withoutIdUntilMs = performance.now() + ID_RETRY_MS;
+      return this.ask();
     }
   }
 }

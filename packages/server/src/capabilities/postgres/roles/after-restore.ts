@@ -7,9 +7,9 @@
 
 import { randomBytes } from 'node:crypto';
 import { type DatabaseRestoration, databaseOf } from '@synod/coordination/postgres/log/log-state.ts';
-import type { WalTimeline } from '@synod/coordination/postgres/log/positions.ts';
-import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
-import { withoutWorkers } from '../settings/settings.ts';
+import { present } from '@synod/coordination/state/present.ts';
+import type { ServerProcess } from '../server/server-process.ts';
+import { SqlFailure } from '../wire/messages.ts';
 import { verifierOf } from '../wire/scram.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 import {
@@ -19,46 +19,50 @@ import {
   haltPglogical,
   markOf,
 } from './halted-subscriptions.ts';
-import { type Recovery, untilRecovered } from './recovery.ts';
 import type { RoleParts } from './role-parts.ts';
 
 const ITERATIONS = 4096;
+/** A prepared transaction of the original may hold a lock for ever. */
+const LOCK_TIMEOUT = '5s';
 
-export async function promoteAndSettle(
-  parts: RoleParts,
-  { standby, reign, check }: Omit<Recovery, 'timelineId'>,
-): Promise<WalTimeline> {
-  const { restoration } = databaseOf(parts.archive.state);
-  if (restoration === undefined || (await isSettled(standby.server, restoration)))
-    return standby.promote(reign);
-  const timeline = await standby.promote(reign, withoutWorkers(parts.settings.parameters));
-  // The standby may not have replayed the mark when it was asked.
-  if (!(await isSettled(standby.server, restoration))) await settle(parts, standby.server, restoration);
-  await untilRecovered(await standby.restartAsPrimary({}), timeline.id, check);
-  return timeline;
-}
-
-async function isSettled(server: ServerProcess, restoration: DatabaseRestoration): Promise<boolean> {
-  const question = `select to_regnamespace('${markOf(restoration)}') is not null`;
-  return (
-    (await server.withConnection((connection) => connection.value(question), BEYOND_MAX_CONNECTIONS)) === 't'
-  );
-}
-
-async function settle(
-  parts: RoleParts,
-  server: ServerProcess,
+export async function isSettled(
+  connection: SqlConnection,
   restoration: DatabaseRestoration,
-): Promise<void> {
-  await haltPglogical(parts, server, restoration);
-  await server.withConnection(async (connection) => {
-    await connection.query(`begin; create schema ${markOf(restoration)}`);
-    await haltBuiltIn(connection, restoration);
-    if (restoration.isCopy) await replacePasswords(connection, parts.passwordOf);
-    await connection.query('commit');
-  });
+): Promise<boolean> {
+  return (await connection.value(`select to_regnamespace('${markOf(restoration)}') is not null`)) === 't';
+}
+
+/**
+ * Call it at a primary without workers.
+ * @returns a problem if the database refuses, as at the wraparound stop. It may then serve without workers, so that somebody can mend it
+ */
+export async function settle(parts: RoleParts, server: ServerProcess): Promise<string | undefined> {
+  const restoration = present(databaseOf(parts.archive.state).restoration, 'only a restore is settled');
+  // The standby may not have replayed the mark when it was asked.
+  if (await server.withConnection((connection) => isSettled(connection, restoration))) return undefined;
+  try {
+    await haltPglogical(parts, server, restoration);
+    await server.withConnection(
+      async (connection) => {
+        await connection.query(`begin; create schema ${markOf(restoration)}`);
+        await haltBuiltIn(connection, restoration);
+        if (restoration.isCopy) await replacePasswords(connection, parts.passwordOf);
+        await connection.query('commit');
+      },
+      { lock_timeout: LOCK_TIMEOUT },
+    );
+  } catch (error) {
+    if (!(error instanceof SqlFailure)) throw error;
+    // The original's passwords would open it.
+    if (restoration.isCopy)
+      throw new Error(
+        `the copy cannot get its own passwords (${error.message}). Mend that at the original, and restore a later backup`,
+      );
+    return `it runs no subscriptions and jobs, because those of the restored backup could not be turned off (${error.message}). Mend that, and restart this member`;
+  }
   for (const { problem, remedy } of haltFindings(await haltedSubscriptions(parts, server, restoration)))
     parts.log.warn(`${problem} ${remedy}`);
+  return undefined;
 }
 
 /** Each role gets the password that a credentials file of the copy has for it. One without a user gets none. */

@@ -144,22 +144,24 @@ function createRoleAndDatabase(server: ServerProcess, password: string): Promise
   );
 }
 
+interface SeedProgress {
+  compressed(bytes: number): void;
+  sent(bytes: number, allBytes: number): void;
+}
+
 /** Takes a base copy and proposes its pieces. A slot keeps its WAL in the server's directory. */
 export async function seedLog(
   server: ServerProcess,
   reign: Reign,
   origin: DatabaseOrigin,
+  progress?: SeedProgress,
 ): Promise<{ base: BaseCopy; database: DatabaseFacts }> {
   await server.withConnection((connection) => connection.query(`${DROP_SLOTS}; ${CREATE_SLOT}`));
   const path = join(server.directory.path, 'first.base');
-  const base = await takeBaseCopy(server, path);
-  let offset = 0;
-  for await (const piece of createReadStream(path, { highWaterMark: PIECE_BYTES })) {
-    const end = offset + piece.length;
-    reign.propose({ kind: 'seed', offset }, ({ seedBytes }) => seedBytes >= end, piece);
-    offset = end;
-    await reign.room();
-  }
+  const base = await takeBaseCopy(server, path, undefined, progress?.compressed);
+  await reign.seed(createReadStream(path, { highWaterMark: PIECE_BYTES }), (bytes) =>
+    progress?.sent(bytes, base.bytes),
+  );
   const database: DatabaseFacts = {
     ...origin,
     ...(await identify(server)),

@@ -2,6 +2,7 @@
 import type { Duplex } from 'node:stream';
 import type { MemberId } from '@synod/consensus';
 import type { BaseCopy } from '@synod/coordination/postgres/log/log-state.ts';
+import type { RoleReport } from '@synod/coordination/postgres/roles/role-ports.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
 import type { HealthFinding } from '../../../host/health.ts';
@@ -55,38 +56,13 @@ export type PeerAnswer<Request extends PostgresPeerRequest> = Request extends Up
   ? UpgradeAnswers[Request['about']]
   : PeerAnswers[Exclude<Request['kind'], 'upgrade'>];
 
-export const ROLES = [
-  'waiting',
-  'founding',
-  'rewinding',
-  'rebuilding',
-  'starting',
-  'standby',
-  'promoting',
-  'primary',
-  'recovering',
-  'upgrading',
-] as const;
-
-export interface PostgresReport {
-  readonly role: (typeof ROLES)[number] | 'witness';
+export interface PostgresReport extends RoleReport {
   readonly version: string;
   /** Undefined: the member runs an earlier release. */
   readonly build?: BuildFacts | undefined;
-  /** Whether it is a good choice for the next primary. */
-  readonly isFit: boolean;
-  readonly isStopping: boolean;
-  readonly isHandingOver?: boolean;
-  /** Whether `synod postgres restore` has left a database here. */
-  readonly hasRestored: boolean;
-  /** How far its PostgreSQL has come in the WAL. */
-  readonly lsn: number;
   /** That of its archive, if it would send it to a witness. */
   readonly base?: BaseCopy | undefined;
   readonly freeBytes: number;
-  readonly problem: string | undefined;
-  /** It is the primary, and takes no new sessions. */
-  readonly failsLogins?: boolean;
   /** The primary names those that are off since a restore. */
   readonly haltedSubscriptions?: readonly string[] | undefined;
   /** Why another voter would serve the databases better. */
@@ -158,15 +134,5 @@ export class PostgresPeers {
   /** Undefined: no answer in time. */
   report(member: MemberId, timeoutMs: number): Promise<PostgresReport | undefined> {
     return this.ask(member, { kind: 'report' }, timeoutMs).catch(() => undefined);
-  }
-
-  /** The members whose report passes a test, in the given order. */
-  async select(
-    members: readonly MemberId[],
-    test: (report: PostgresReport) => boolean,
-    timeoutMs: number,
-  ): Promise<MemberId[]> {
-    const reports = await Promise.all(members.map((member) => this.report(member, timeoutMs)));
-    return members.filter((_, at) => reports[at] !== undefined && test(reports[at]));
   }
 }

@@ -1,7 +1,6 @@
 /** A member's PostgreSQL while it takes writes: its tap, its gate and its sessions. */
 
 import type { Duplex } from 'node:stream';
-import type { MemberId } from '@synod/consensus';
 import {
   ADMISSION_CHECK_MS,
   DRAIN_MS,
@@ -16,6 +15,7 @@ import { databaseOf } from '@synod/coordination/postgres/log/log-state.ts';
 import type { WalTimeline } from '@synod/coordination/postgres/log/positions.ts';
 import type { Reign } from '@synod/coordination/postgres/reign/reign.ts';
 import { stretched } from '@synod/coordination/postgres/reign/reign.ts';
+import type { PrimarySteps } from '@synod/coordination/postgres/roles/server-steps.ts';
 import { bestEffort } from '@synod/coordination/waiting/tasks.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { cannotMove, type MovedSession, restoreSession } from '../moving/session-state.ts';
@@ -41,7 +41,7 @@ import { SlotRecorder } from './slot-recorder.ts';
 import { SubscriptionWatch } from './subscriptions.ts';
 import { WriteBrake } from './write-brake.ts';
 
-export class Primary {
+export class Primary implements PrimarySteps {
   readonly reign: Reign;
   readonly quorum: QuorumWatch;
   readonly pacer: WalPacer;
@@ -119,7 +119,18 @@ export class Primary {
     return this.gate.lookout !== undefined;
   }
 
-  /** Why new sessions fail, if they do. */
+  get isRunning(): boolean {
+    return this.server.isRunning;
+  }
+
+  get isCutOff(): boolean {
+    return this.quorum.isCutOff;
+  }
+
+  get problem(): string | undefined {
+    return this.pacer.problem;
+  }
+
   get loginProblem(): string | undefined {
     const isSilent = performance.now() - this.admission.answeredAtMs > 2 * ADMISSION_CHECK_MS;
     return isSilent ? 'it does not answer new connections' : this.logins.problem;
@@ -247,15 +258,12 @@ export class Primary {
   }
 
   /**
-   * Lets the sessions move away, and stops the server. Call `writePages` first.
+   * Lets the sessions move away, and stops the server. Call it when the log has announced the hand-over.
    * @returns whether the log has all of its WAL, so that its files may serve a standby
    */
-  async stepDown(successor: MemberId | undefined): Promise<boolean> {
-    const { server, reign } = this;
-    const { changes, archive } = this.parts;
-    reign.propose({ kind: 'drain', successor }, ({ phase }) => phase === 'draining');
-    if (!(await changes.until(() => archive.state.phase === 'draining', stretched(this.parts, QUESTION_MS))))
-      return false;
+  async stepDown(): Promise<boolean> {
+    const { server } = this;
+    const { successor } = this.parts.archive.state;
     // Without a successor the member may be stopping. Its sessions get the time that its checkpoints have left.
     const stopAtMs = Math.max(performance.now(), this.leavingSinceMs + STOPPING_CHECKPOINT_MS) + DRAIN_MS;
     await this.whileSessionsLeave(successor === undefined ? stopAtMs : Number.POSITIVE_INFINITY);

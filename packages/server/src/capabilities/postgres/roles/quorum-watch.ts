@@ -5,8 +5,9 @@
 
 import { QUORUM_CHECK_MS, QUORUM_WAIT_MS } from '@synod/coordination/postgres/limits.ts';
 import { type Reign, stretched } from '@synod/coordination/postgres/reign/reign.ts';
+import { isAlone } from '@synod/coordination/postgres/roles/role-ports.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
-import { isAlone, type RoleParts } from './role-parts.ts';
+import type { RoleParts } from './role-parts.ts';
 
 const END_LOCK_HOLDERS =
   "select pg_terminate_backend(pid) from pg_locks where locktype = 'advisory' and granted group by pid";

@@ -1,29 +1,28 @@
-/**
- * Makes the files of a former primary fit for a standby, at the cost of what has changed (PG13). The files may hold WAL that
- * the log lacks. `pg_rewind` undoes that WAL with pages from the next primary. If no other server can become the primary,
- * the log takes that WAL instead.
- */
+/** Recovers and rewinds the files of a former primary with PostgreSQL's programs (PG13). */
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { PRIMARY_WAIT_MS, QUESTION_MS, STALL_MS, WATCH_MS } from '@synod/coordination/postgres/limits.ts';
-import { databaseOf, type WalLogState } from '@synod/coordination/postgres/log/log-state.ts';
-import { SEGMENT_BYTES, timelineAfter } from '@synod/coordination/postgres/log/positions.ts';
-import { Reign } from '@synod/coordination/postgres/reign/reign.ts';
+import type { MemberId } from '@synod/consensus';
+import { PRIMARY_WAIT_MS, QUESTION_MS, STALL_MS } from '@synod/coordination/postgres/limits.ts';
+import { databaseOf } from '@synod/coordination/postgres/log/log-state.ts';
+import { parseLsn, SEGMENT_BYTES } from '@synod/coordination/postgres/log/positions.ts';
+import type { Reign } from '@synod/coordination/postgres/reign/reign.ts';
+import type { PrimaryMark } from '@synod/coordination/postgres/roles/role-ports.ts';
+import type { RecoveredFiles } from '@synod/coordination/postgres/roles/server-steps.ts';
+import { flushingMessage } from '../replication/commit-probe.ts';
 import { runTap } from '../replication/tap.ts';
-import { type PrimaryMark, quoted } from '../server/server-directory.ts';
+import { quoted } from '../server/server-directory.ts';
 import { ServerProcess } from '../server/server-process.ts';
 import { MEMBER_NAME, withoutWorkers } from '../settings/settings.ts';
 import { restoreSegments } from '../slots/slot-files.ts';
 import { MessageStream } from '../wire/message-stream.ts';
 import { ANSWER, message } from '../wire/messages.ts';
 import { SqlConnection } from '../wire/sql-connection.ts';
-import type { PostgresReport } from './peers.ts';
-import { checkRecovered, untilRecovered } from './recovery.ts';
-import { otherVoters, printTo, type RoleParts } from './role-parts.ts';
+import { untilRecovered } from './recovery.ts';
+import { printTo, type RoleParts } from './role-parts.ts';
 
 /** The server only replays its WAL, and keeps all of it. */
 const ONLY_RECOVERY = { fsync: 'off', autovacuum: 'off', wal_keep_size: '1TB' };
@@ -31,78 +30,12 @@ const SEGMENT_PATH = /^pg_wal\/[\dA-F]{24}/;
 /** In a row, the first value follows the number of columns and its own length. */
 const FIRST_VALUE_AT = 6;
 
-export type ReusePlan =
-  | { readonly kind: 'rebuild'; readonly reason: string }
-  /** The files' timeline is still the last in the log. */
-  | { readonly kind: 'unreplaced' }
-  | { readonly kind: 'rewind'; readonly forkLsn: number };
-
-export function planReuse(mark: PrimaryMark, pageCache: string | undefined, state: WalLogState): ReusePlan {
-  const { systemId, timelines } = databaseOf(state);
-  if (pageCache === undefined || mark.pageCache !== pageCache)
-    return { kind: 'rebuild', reason: 'a restart of the machine or its volume may have lost writes to them' };
-  const isInLog = timelines.some(({ id, startLsn }) => id === mark.id && startLsn === mark.startLsn);
-  if (mark.systemId !== systemId || !isInLog)
-    return { kind: 'rebuild', reason: 'the log has another history' };
-  const next = timelineAfter(timelines, mark.id);
-  return next === undefined ? { kind: 'unreplaced' } : { kind: 'rewind', forkLsn: next.startLsn };
-}
-
-/** Rejects with the reason why the files must be rebuilt. */
-export async function reuseFiles(parts: RoleParts, mark: PrimaryMark): Promise<void> {
-  const { archive, directory, changes, peers, stopped } = parts;
-  const canRewind = existsSync(join(directory.programs.directory, 'pg_rewind'));
-  for (let serverSeenMs = performance.now(); ; await changes.next(WATCH_MS)) {
-    stopped.throwIfAborted();
-    const reports = await Promise.all(otherVoters(parts).map((id) => peers.report(id, QUESTION_MS)));
-    const plan = planReuse(mark, directory.pageCache, archive.state);
-    if (plan.kind === 'rebuild') throw new Error(plan.reason);
-    if (reports.some(mayServe)) {
-      serverSeenMs = performance.now();
-      if (!canRewind) throw new Error(`${directory.programs.directory} has no pg_rewind`);
-      const hasPrimary = archive.state.phase === 'serving' && reports.some((one) => one?.role === 'primary');
-      if (plan.kind === 'rewind' && hasPrimary) return rewind(parts, mark, plan.forkLsn);
-    } else {
-      const reign = plan.kind === 'unreplaced' ? Reign.resume(parts) : undefined;
-      if (reign !== undefined) return completeLog(parts, mark, reign).finally(() => reign.end());
-      if (performance.now() - serverSeenMs > PRIMARY_WAIT_MS) throw new Error('no other member serves');
-    }
-  }
-}
-
-/** Whether a member is the primary, or can become it without help. */
-function mayServe(report: PostgresReport | undefined): boolean {
-  if (report === undefined || report.role === 'witness' || report.role === 'rewinding') return false;
-  return report.role === 'primary' || report.role === 'standby' || report.problem === undefined;
-}
-
-/** Ends the member's own primary term as a hand-over would have: by a clean stop whose WAL the log accepts. */
-async function completeLog(parts: RoleParts, mark: PrimaryMark, reign: Reign): Promise<void> {
-  const { directory, log } = parts;
-  await withRecovered(parts, mark, reign.acceptedLsn, async (server) => {
-    const fromLsn = reign.acceptedLsn;
-    const tap = runTap({
-      server,
-      reign,
-      timeline: mark,
-      fromLsn,
-      broke: (error) => log.debug(error.message),
-    });
-    // A server that is stopping would refuse the tap. The checkpoint gives the tap something to read.
-    await server.withConnection((connection) => connection.query('checkpoint'));
-    await parts.changes.until(() => reign.proposedLsn > fromLsn, PRIMARY_WAIT_MS);
-    if (!(await server.stop(STALL_MS)) || !(await tap))
-      throw new Error('the log has not taken their last WAL');
-  });
-  await directory.syncData();
-}
-
-/** Starts the server on the files, with no clients. @param endLsn the files must have the log's WAL up to here */
-async function withRecovered(
+/** As `FileSteps.recover`. */
+export async function recover(
   parts: RoleParts,
   mark: PrimaryMark,
-  endLsn: number,
-  work: (server: ServerProcess) => Promise<void>,
+  judge: (recovered: RecoveredFiles) => void,
+  reign?: Reign,
 ): Promise<void> {
   const { archive, directory, settings, log, stopped } = parts;
   const server = new ServerProcess(directory, {
@@ -111,25 +44,41 @@ async function withRecovered(
     printed: printTo(log),
   });
   try {
-    checkRecovered(archive, await untilRecovered(server, mark.id, () => stopped.throwIfAborted()), endLsn);
-    await work(server);
+    judge(await untilRecovered(server, () => stopped.throwIfAborted()));
+    if (reign !== undefined) await stopIntoLog(parts, server, mark, reign);
+    else if (!(await server.stop(STALL_MS))) throw new Error('PostgreSQL has not stopped cleanly');
   } finally {
     await server.kill();
   }
 }
 
-async function rewind(parts: RoleParts, mark: PrimaryMark, forkLsn: number): Promise<void> {
-  const { archive, directory, peers, self, stopped } = parts;
-  await withRecovered(parts, mark, forkLsn, async (server) => {
-    if (!(await server.stop(STALL_MS))) throw new Error('PostgreSQL has not stopped cleanly');
-  });
-  const { reign, primary = self } = archive.state;
+async function stopIntoLog(
+  { changes, log }: RoleParts,
+  server: ServerProcess,
+  timeline: PrimaryMark,
+  reign: Reign,
+): Promise<void> {
+  const fromLsn = reign.acceptedLsn;
+  const tap = runTap({ server, reign, timeline, fromLsn, broke: (error) => log.debug(error.message) });
+  // A server that is stopping would refuse the tap. The checkpoint gives the tap something to read.
+  await server.withConnection((connection) => connection.query('checkpoint'));
+  await changes.until(() => reign.proposedLsn > fromLsn, PRIMARY_WAIT_MS);
+  if (!(await server.stop(STALL_MS)) || !(await tap)) throw new Error('the log has not taken their last WAL');
+}
+
+/** As `FileSteps.rewind`. */
+export async function rewind(
+  parts: RoleParts,
+  forkLsn: number,
+  { member, reign }: { readonly member: MemberId; readonly reign: number },
+): Promise<number> {
+  const { directory, peers, stopped } = parts;
   const streams: Duplex[] = [];
   const close = (): void => {
     for (const stream of streams) stream.destroy();
   };
   const openSource = async (): Promise<MessageStream> => {
-    const [, peer] = await peers.open(primary, { kind: 'rewind', reign }, QUESTION_MS);
+    const [, peer] = await peers.open(member, { kind: 'rewind', reign }, QUESTION_MS);
     streams.push(peer.stream);
     stopped.throwIfAborted();
     return peer;
@@ -140,18 +89,16 @@ async function rewind(parts: RoleParts, mark: PrimaryMark, forkLsn: number): Pro
     await source.answersTo();
     // Before version 16, pg_rewind learns the source's timeline only from a checkpoint.
     if (directory.programs.major < 16) await source.query('checkpoint');
-    await directory.distrust();
     await runRewind(parts, forkLsn, openSource);
-    // The answer to a commit passes the gate only when the log has all WAL before it, and so all that was copied.
-    await source.query("select pg_logical_emit_message(true, '', '')");
+    if (!existsSync(join(directory.data, 'backup_label'))) throw new Error('pg_rewind has found no fork');
+    // The standby gets all WAL from the archive (PG4).
+    for (const name of await readdir(join(directory.data, 'pg_wal')))
+      if (SEGMENT_PATH.test(`pg_wal/${name}`)) await rm(join(directory.data, 'pg_wal', name));
+    return parseLsn(await source.value(`select ${flushingMessage(directory.programs.major, 'false')}`));
   } finally {
     stopped.removeEventListener('abort', close);
     close();
   }
-  if (!existsSync(join(directory.data, 'backup_label'))) throw new Error('pg_rewind has found no fork');
-  // The standby gets all WAL from the archive (PG4).
-  for (const name of await readdir(join(directory.data, 'pg_wal')))
-    if (SEGMENT_PATH.test(`pg_wal/${name}`)) await rm(join(directory.data, 'pg_wal', name));
 }
 
 /** `pg_rewind` syncs the files at its end, and fails if the system has lost a write to them. */

@@ -15,6 +15,8 @@ import {
   WATCH_MS,
 } from '@synod/coordination/postgres/limits.ts';
 import { catchUp } from '@synod/coordination/postgres/reign/reign.ts';
+import { otherVoters } from '@synod/coordination/postgres/roles/role-ports.ts';
+import { steerAsWitness } from '@synod/coordination/postgres/roles/steering.ts';
 import { syncPath } from '@synod/network/files/durable-files.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { NEAR_FACTOR } from '../../../base/disk/limits.ts';
@@ -26,8 +28,7 @@ import type { MessageStream } from '../wire/message-stream.ts';
 import { ArchiveFetcher } from './archive-fetcher.ts';
 import { tidyArchive } from './disk-keeper.ts';
 import type { PostgresPeerRequest, PostgresReport } from './peers.ts';
-import { otherVoters, type RoleParts } from './role-parts.ts';
-import { steerAsWitness } from './steering.ts';
+import type { RoleParts } from './role-parts.ts';
 
 export type WitnessParts = Pick<
   RoleParts,

@@ -40,12 +40,18 @@ export function identify(server: ServerProcess): Promise<{ systemId: string; tim
 }
 
 /** The file is durable when this resolves. PostgreSQL verifies the checksum of each page that it copies. */
-export function takeBaseCopy(server: ServerProcess, path: string, signal?: AbortSignal): Promise<BaseCopy> {
+export function takeBaseCopy(
+  server: ServerProcess,
+  path: string,
+  signal?: AbortSignal,
+  compressed?: (bytes: number) => void,
+): Promise<BaseCopy> {
   return server.withConnection(async (connection) => {
     const rows: string[][] = [];
     const compressor = baseCompressor();
     signal?.throwIfAborted();
     signal?.addEventListener('abort', () => connection.close());
+    if (compressed) compressor.on('drain', () => compressed(compressor.bytesWritten));
     const bytes = await pipeline(tarPieces(connection, rows), compressor, (pieces) =>
       writeBaseCopy(path, pieces),
     );

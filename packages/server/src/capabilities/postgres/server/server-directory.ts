@@ -25,6 +25,7 @@ import { connect, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { POLL_MS, STALL_MS } from '@synod/coordination/postgres/limits.ts';
 import { SEGMENT_BYTES, type WalTimeline } from '@synod/coordination/postgres/log/positions.ts';
+import type { FileMarks, PrimaryMark } from '@synod/coordination/postgres/roles/role-ports.ts';
 import { replaceFile, syncPath } from '@synod/network/files/durable-files.ts';
 import { SOCKET_PATH_BYTES_MAX } from '@synod/network/sockets/socket-address.ts';
 import { pollUntil, withTimeout } from '@synod/runtime/time/waiting.ts';
@@ -44,13 +45,7 @@ const HAS_DESCRIPTOR_PATHS = process.platform === 'linux';
 /** The proxy refuses the members' role to clients. */
 const ACCESS_RULES = `local all,replication ${MEMBER_NAME} trust\nlocal all,replication all scram-sha-256\n`;
 
-/** The timeline of a primary, and the page cache on which its files depend, because it does not sync them. */
-export interface PrimaryMark extends WalTimeline {
-  readonly systemId: string;
-  readonly pageCache: string | undefined;
-}
-
-export class ServerDirectory {
+export class ServerDirectory implements FileMarks {
   readonly path: string;
   readonly data: string;
   programs: PostgresPrograms = {
@@ -128,7 +123,6 @@ export class ServerDirectory {
     return pageCacheOf(this.data);
   }
 
-  /** Only once the log has the timeline. Otherwise the next primary would take the same number for other WAL. */
   markPrimary(systemId: string, timeline: WalTimeline): void {
     const mark: PrimaryMark = { ...timeline, systemId, pageCache: this.pageCache };
     this.writeFile(PRIMARY_MARK, JSON.stringify(mark));

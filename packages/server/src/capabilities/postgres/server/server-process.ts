@@ -57,9 +57,12 @@ export const MEMBER_SESSION = {
   default_transaction_isolation: 'read committed',
   role: 'none',
   session_preload_libraries: '',
+  local_preload_libraries: '',
   statement_timeout: '0',
   lock_timeout: '0',
   idle_session_timeout: '0',
+  idle_in_transaction_session_timeout: '0',
+  jit: 'off',
   wal_sender_timeout: '0',
   log_statement: 'none',
   log_min_duration_statement: '-1',
@@ -71,6 +74,8 @@ export const MEMBER_SESSION = {
  * take no values. If clients have filled `max_wal_senders` instead, `withConnection` opens an ordinary session.
  */
 export const BEYOND_MAX_CONNECTIONS = { replication: 'database' };
+
+export const PROMOTION_FILE = 'data/promote';
 
 export class ServerProcess {
   readonly directory: ServerDirectory;
@@ -91,7 +96,9 @@ export class ServerProcess {
   /** Resolves when the server's other processes have ended too. They share its pipe. */
   private readonly closed: Promise<unknown>;
   private lastComplaint = '';
-  private takesConnections = false;
+  takesConnections = false;
+  /** When its recovery reached a state from which it can be promoted. */
+  consistentAtMs: number | undefined;
 
   constructor(directory: ServerDirectory, { parameters, capacitiesMin = {}, printed }: ServerRunOptions) {
     this.directory = directory;
@@ -129,6 +136,7 @@ export class ServerProcess {
       if (complaint !== undefined && !/^\w+: +(the database system is|terminating)/.test(complaint))
         this.lastComplaint = `: ${complaint}`;
       this.takesConnections ||= line.includes('ready to accept');
+      if (line.includes('consistent recovery state reached')) this.consistentAtMs ??= performance.now();
       this.log.print(line);
     });
     this.child.once('exit', () => this.log.flush()).once('close', () => this.log.flush());
@@ -221,6 +229,12 @@ export class ServerProcess {
     const socket = this.directory.connect().on('error', () => {});
     socket.resume().write(message('', int32(OPENING.cancel), Buffer.from(key, 'hex')));
     return new Promise((resolve) => socket.once('close', () => resolve()));
+  }
+
+  /** Asks a standby to end its recovery, as `pg_ctl promote` does. This needs no connection. */
+  promote(): void {
+    this.directory.writeFile(PROMOTION_FILE, '');
+    this.child.kill('SIGUSR1');
   }
 
   /** Runs on with these parameters changed. */

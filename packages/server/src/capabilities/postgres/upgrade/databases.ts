@@ -48,7 +48,7 @@ export async function refuseReplication(server: ServerProcess): Promise<void> {
 export async function mendDatabases(
   bench: Workbench,
   server: ServerProcess,
-  say: (line: string) => void,
+  { say, show }: Record<'say' | 'show', (line: string) => void>,
 ): Promise<void> {
   const { programs } = bench.directory;
   const icuOf = ({ extras }: PostgresPrograms): string | undefined =>
@@ -56,7 +56,10 @@ export async function mendDatabases(
   if (icuOf(programs) !== icuOf(bench.parts.directory.programs)) {
     say(`Rebuilding any indexes that ICU sorts, because the new build has ${icuOf(programs)}.`);
     await inEachDatabase(server, async (connection) => {
-      for (const statement of (await connection.query(FOR_NEW_ICU)).flat()) await connection.query(statement);
+      for (const statement of (await connection.query(FOR_NEW_ICU)).flat()) {
+        show(statement);
+        await connection.query(statement);
+      }
       return [];
     });
   }

@@ -2,6 +2,8 @@
 
 /** Characters of a tool's output, or of one of its files, that an error quotes. */
 export const TOOL_OUTPUT_MAX = 2_000;
+/** Objects that a failed rehearsal names. */
+export const OBJECTS_SHOWN_MAX = 30;
 /** A member has this long to start an empty database of the new version. */
 export const TRIAL_MS = 300_000;
 /** The WAL in the deciding entry. A server without sessions writes a few hundred bytes during a base copy. */

@@ -4,16 +4,14 @@ import { QUESTION_MS, STALL_MS } from '@synod/coordination/postgres/limits.ts';
 import { databaseOf } from '@synod/coordination/postgres/log/log-state.ts';
 import { catchUp } from '@synod/coordination/postgres/reign/reign.ts';
 import type {
-  RunningUpgrade,
-  UpgradeAnswers,
+  UpgradeAttempt,
   UpgradeOrder,
   UpgradeProgress,
-  UpgradeQuestion,
-  UpgradeView,
-} from '../roles/upgrade-terms.ts';
+} from '@synod/coordination/postgres/roles/upgrade-attempt.ts';
+import type { UpgradeAnswers, UpgradeQuestion, UpgradeView } from '../roles/upgrade-terms.ts';
 import { availableMajors } from '../server/programs.ts';
-import { UpgradeAttempt } from './attempt.ts';
 import { tryVersion, type UpgradeRouter } from './member-checks.ts';
+import { beginAttempt } from './upgrade-steps.ts';
 
 /** The cluster version from which all members know these questions, and the entries of an upgrade. */
 const UPGRADE_VERSION = 10;
@@ -85,7 +83,7 @@ export async function viewUpgrade(
 function attemptFor(
   router: UpgradeRouter,
   { order, names }: Extract<UpgradeQuestion, { about: 'begin' }>,
-): RunningUpgrade {
+): UpgradeAttempt {
   const { supervisor } = router;
   const { upgrade, primary, standby } = supervisor;
   if (upgrade !== undefined && upgrade.progress.ending === undefined) {
@@ -97,6 +95,6 @@ function attemptFor(
   }
   if (primary === undefined || standby === undefined)
     throw new Error('no primary serves. See "synod postgres status", and try again');
-  supervisor.upgrade = new UpgradeAttempt(router, { primary, server: standby.server }, order, names);
+  supervisor.upgrade = beginAttempt({ router, primary, server: standby.server, names }, order);
   return supervisor.upgrade;
 }

@@ -101,8 +101,11 @@ export class Workbench {
     }
   }
 
-  /** Runs a tool of the new version, connected to this workbench by default. Rejects with the end of its output. */
-  async run(program: string, args: readonly string[]): Promise<string> {
+  /**
+   * Runs a tool of the new version, connected to this workbench by default. Rejects with the end of its output.
+   * @param printed gets each new piece of the output, after the end of the earlier ones
+   */
+  async run(program: string, args: readonly string[], printed?: (output: string) => void): Promise<void> {
     const { signal } = this;
     const { directory, account } = this.directory.programs;
     signal.throwIfAborted();
@@ -122,6 +125,7 @@ export class Workbench {
     closeSync(descriptor);
     let output = '';
     child.stdout?.setEncoding('utf8').on('data', (text) => {
+      printed?.(output + text);
       output = (output + text).slice(-TOOL_OUTPUT_MAX);
     });
     const end = (): unknown => child.stdin?.destroy();
@@ -129,7 +133,6 @@ export class Workbench {
     const [code] = await once(child, 'close').finally(() => signal.removeEventListener('abort', end));
     signal.throwIfAborted();
     if (code !== 0) throw new Error(output.trim() || `${program} has ended with the code ${code}`);
-    return output;
   }
 
   private environment(): NodeJS.ProcessEnv {

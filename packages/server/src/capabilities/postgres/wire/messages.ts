@@ -59,6 +59,7 @@ export const SQL_STATE = {
   noPrivilege: '42501',
   diskFull: '53100',
   tooManyConnections: '53300',
+  limitExceeded: '54000',
   wrongState: '55000',
   cancelled: '57014',
   shutdown: '57P01',
@@ -73,6 +74,11 @@ export class SqlFailure extends StacklessError {
     super(text);
     this.code = code;
   }
+}
+
+/** Whether PostgreSQL has refused a transaction id, which it does near a wraparound. */
+export function isWraparoundStop(error: unknown): boolean {
+  return error instanceof SqlFailure && error.code === SQL_STATE.limitExceeded;
 }
 
 /** Strings get the zero byte that ends them. */

@@ -2,7 +2,7 @@
  * Tells when a member must give way as the primary. Nobody takes over from a member that says it reigns, and work on a
  * disk that hangs neither ends nor fails. So this watches from outside that work.
  */
-import { STALL_MS } from '@synod/coordination/postgres/limits.ts';
+import { STALL_MS } from '../limits.ts';
 
 export interface StallFacts {
   readonly durableIndex: number;

@@ -3,14 +3,13 @@
  * fences the old primary in any case.
  */
 import type { MemberId } from '@synod/consensus';
-import { QUESTION_MS, SIGN_OF_LIFE_MS } from '@synod/coordination/postgres/limits.ts';
-import { foundedDatabase } from '@synod/coordination/postgres/log/log-state.ts';
-import { catchUp } from '@synod/coordination/postgres/reign/reign.ts';
+import { QUESTION_MS, SIGN_OF_LIFE_MS } from '../limits.ts';
+import { foundedDatabase } from '../log/log-state.ts';
+import { catchUp } from '../reign/reign.ts';
 import type { LinkWatch } from './link-watch.ts';
-import type { PostgresReport } from './peers.ts';
-import { otherVoters, type RoleParts } from './role-parts.ts';
+import { findMember, otherVoters, type RolePorts, type RoleReport } from './role-ports.ts';
 
-export function reigns(role: PostgresReport['role'] | undefined): boolean {
+export function reigns(role: RoleReport['role'] | undefined): boolean {
   return ['primary', 'promoting', 'recovering', 'founding', 'upgrading'].includes(role ?? '');
 }
 
@@ -19,8 +18,8 @@ export function reigns(role: PostgresReport['role'] | undefined): boolean {
  * @returns the reign that this member should end by a takeover; undefined if it should not
  */
 export async function steer(
-  parts: RoleParts,
-  own: PostgresReport,
+  parts: RolePorts,
+  own: RoleReport,
   linkWatch: LinkWatch,
 ): Promise<number | undefined> {
   const { replica, archive, peers, self } = parts;
@@ -39,17 +38,17 @@ export async function steer(
     return undefined;
   }
   // A witness reaches the site at which the other groups are served.
-  const better = linkWatch.shouldPassOn(performance.now())
+  const better = linkWatch.shouldPassOn(parts.clock.nowMs())
     ? parts.links.successor(replica.status())
     : await betterChoice(parts, own);
-  if (better === undefined) return own.isStopping ? undefined : reign;
+  if (better === undefined) return own.isStopping || own.isResting ? undefined : reign;
   replica.transferLeadership(better);
   return undefined;
 }
 
 /** A witness leads only until it finds a member with a server. The transfer brings that member up to date first (W6). */
 export async function steerAsWitness(
-  parts: Pick<RoleParts, 'replica' | 'archive' | 'peers' | 'self' | 'reaches'>,
+  parts: Pick<RolePorts, 'replica' | 'archive' | 'peers' | 'self' | 'reaches'>,
 ): Promise<void> {
   const { replica, archive, peers } = parts;
   const { role, transferring } = replica.status();
@@ -65,7 +64,12 @@ export async function steerAsWitness(
   const choices = others.flatMap(({ id, report }) =>
     report === undefined || report.role === 'witness' || report.isStopping
       ? []
-      : { id, merit: Number(report.role === 'standby') + Number(report.isFit) * (id === successor ? 2 : 1) },
+      : {
+          id,
+          merit:
+            Number(report.role === 'standby' && !report.isResting) +
+            Number(report.isFit) * (id === successor ? 2 : 1),
+        },
   );
   const [best] = choices.sort((a, b) => b.merit - a.merit);
   if (best !== undefined) replica.transferLeadership(best.id);
@@ -73,7 +77,7 @@ export async function steerAsWitness(
 
 /** The log stands still during a transfer. A primary that lags proposes through this member until it has caught up. */
 function followPrimary(
-  { replica, archive }: Pick<RoleParts, 'replica' | 'archive'>,
+  { replica, archive }: Pick<RolePorts, 'replica' | 'archive'>,
   primary: MemberId,
 ): void {
   const { progress, commitIndex } = replica.status();
@@ -81,24 +85,25 @@ function followPrimary(
   if (hasCaughtUp && archive.state.phase !== 'draining') replica.transferLeadership(primary);
 }
 
-async function betterChoice(parts: RoleParts, own: PostgresReport): Promise<MemberId | undefined> {
-  const { archive, peers } = parts;
+async function betterChoice(parts: RolePorts, own: RoleReport): Promise<MemberId | undefined> {
+  const { archive } = parts;
   const others = otherVoters(parts);
   if (foundedDatabase(archive.state) === undefined) {
     if (own.hasRestored) return undefined;
-    const isBetter = (other: PostgresReport): boolean =>
+    const isBetter = (other: RoleReport): boolean =>
       other.hasRestored ||
       (own.problem !== undefined && other.problem === undefined && other.role !== 'witness');
-    return (await peers.select(others, isBetter, QUESTION_MS))[0];
+    return findMember(parts, others, isBetter, QUESTION_MS);
   }
-  const [successor] = await peers.select(
+  const successor = await findMember(
+    parts,
     others.filter((id) => id === archive.state.successor),
     ({ isFit }) => isFit,
     QUESTION_MS,
   );
   if (successor !== undefined || own.isFit) return successor;
-  const canServe = ({ role, isStopping }: PostgresReport): boolean => role === 'standby' && !isStopping;
-  return (
-    await peers.select(others, (other) => other.isFit || (canServe(other) && !canServe(own)), SIGN_OF_LIFE_MS)
-  )[0];
+  const canServe = ({ role, isStopping, isResting }: RoleReport): boolean =>
+    role === 'standby' && !isStopping && !isResting;
+  const isBetter = (other: RoleReport): boolean => other.isFit || (canServe(other) && !canServe(own));
+  return findMember(parts, others, isBetter, SIGN_OF_LIFE_MS);
 }

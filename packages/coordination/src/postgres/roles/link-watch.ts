@@ -3,7 +3,7 @@
  * ends long transactions, and a bulk load slows down the disk of whichever member is the primary.
  */
 import type { MemberId } from '@synod/consensus';
-import type { RoleParts } from './role-parts.ts';
+import type { RolePorts } from './role-ports.ts';
 
 /** Links must have been broken for this long. Group 0 has found its best leader by then. */
 const BROKEN_FOR_MS = 15_000;
@@ -11,12 +11,12 @@ const BROKEN_FOR_MS = 15_000;
 const PAUSE_MS = 600_000;
 
 export class LinkWatch {
-  private readonly links: RoleParts['links'];
+  private readonly links: RolePorts['links'];
   private brokenSinceMs: number | undefined;
   private gaveWayMs = Number.NEGATIVE_INFINITY;
   private passedOnMs = Number.NEGATIVE_INFINITY;
 
-  constructor(links: RoleParts['links']) {
+  constructor(links: RolePorts['links']) {
     this.links = links;
   }
 
