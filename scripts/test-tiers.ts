@@ -50,6 +50,7 @@ export const NAMED_FILES: Readonly<Record<string, FileKind>> = {
   'simulator/test/operations/world.test.': 'searches',
   'simulator/test/ordered-requests/': 'searches',
   'simulator/test/placement/world.test.': 'searches',
+  'simulator/test/postgres/world.test.': 'searches',
   'simulator/test/queues/world.test.': 'searches',
   'simulator/test/run/shrink.': 'searches',
   'simulator/test/side-by-side/': 'searches',

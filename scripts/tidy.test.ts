@@ -295,12 +295,12 @@ test('a capability has one name: for its folder, state, world, view, tests and p
   );
   const names = CAPABILITY_NAMES.toSorted();
   assert.deepEqual(folders.sort(), names, 'capabilities/list.ts');
-  // The worlds of locks, autopilot, observers, placement, operations, leaders and networks use keys. PostgreSQL needs the real server.
+  // The worlds of locks, autopilot, observers, placement, operations, leaders and networks use keys.
   const worlds = Object.keys(WORLDS).filter(
     (name) =>
       !['locks', 'leaders', 'autopilot', 'observers', 'placement', 'operations', 'networks'].includes(name),
   );
-  assert.deepEqual([...worlds, 'postgres'].sort(), names, 'WORLDS');
+  assert.deepEqual(worlds.sort(), names, 'WORLDS');
   const missing = names
     .flatMap((name) => [
       `packages/dashboard/src/views/${name}.tsx`,
@@ -521,11 +521,10 @@ const OWN_INTERVALS: Readonly<Record<string, readonly string[]>> = {
     'capabilities/zookeeper/connection/client-connection.ts',
     'embedded/open-observer.ts',
   ],
-  'it belongs to one reign or upgrade of PostgreSQL': [
+  'it belongs to one reign of PostgreSQL': [
     'capabilities/postgres/replication/wal-pacer.ts',
     'capabilities/postgres/roles/quorum-watch.ts',
     'capabilities/postgres/roles/write-brake.ts',
-    'capabilities/postgres/upgrade/attempt.ts',
   ],
   'it belongs to one backup': [
     'services/backup/repository/create-backup.ts',

@@ -1,4 +1,4 @@
-/** The kinds of worlds, by the names that `synod sim --world` takes. PostgreSQL has none, because it needs the real server. */
+/** The kinds of worlds, by the names that `synod sim --world` takes. */
 
 import type { WorldKind } from './run/world-kind.ts';
 import { autopilotWorld } from './worlds/autopilot.ts';
@@ -11,6 +11,7 @@ import { networksWorld } from './worlds/networks.ts';
 import { observersWorld } from './worlds/observers.ts';
 import { operationsWorld } from './worlds/operations.ts';
 import { placementWorld } from './worlds/placement.ts';
+import { postgresWorld } from './worlds/postgres.ts';
 import { queuesWorld } from './worlds/queues.ts';
 import { zookeeperWorld } from './worlds/zookeeper.ts';
 
@@ -21,6 +22,7 @@ export const WORLDS = {
   consul: consulWorld,
   queues: queuesWorld,
   files: filesWorld,
+  postgres: postgresWorld,
   leaders: leadersWorld,
   networks: networksWorld,
   observers: observersWorld,

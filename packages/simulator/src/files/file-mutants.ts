@@ -4,21 +4,12 @@ import type { CoordinationMember } from '@synod/coordination';
 import type { BlobKeeper } from '@synod/coordination/files/blobs/blob-keeper.ts';
 import type { EventCourier } from '@synod/coordination/files/event-courier.ts';
 import type { FilesState } from '@synod/coordination/files/state/files-state.ts';
-import type { Mutant } from '../members/mutant.ts';
+import { type Mutant, plant } from '../members/mutant.ts';
 
 export interface FileMutant extends Mutant {
   readonly state?: (state: FilesState) => void;
   readonly courier?: (courier: EventCourier) => void;
   readonly keeper?: (keeper: BlobKeeper, member: CoordinationMember) => void;
-}
-
-/** Replaces a method by one that may call the right one. */
-function plant<Target extends object, Name extends keyof Target>(
-  target: Target,
-  name: Name,
-  bug: (right: Target[Name]) => Target[Name],
-): void {
-  target[name] = bug((target[name] as () => void).bind(target) as Target[Name]);
 }
 
 export const FILE_MUTANTS: readonly FileMutant[] = [

@@ -26,3 +26,12 @@ export interface Mutant {
   /** A member whose disk was wiped comes back with its old id. */
   readonly wipedKeepsName?: boolean;
 }
+
+/** Replaces a method by one that may call the right one. */
+export function plant<Target extends object, Name extends keyof Target>(
+  target: Target,
+  name: Name,
+  bug: (right: Target[Name]) => Target[Name],
+): void {
+  target[name] = bug((target[name] as () => void).bind(target) as Target[Name]);
+}

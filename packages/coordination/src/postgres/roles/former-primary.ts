@@ -9,7 +9,7 @@ import { databaseOf, type WalLogState } from '../log/log-state.ts';
 import { timelineAfter } from '../log/positions.ts';
 import { Reign } from '../reign/reign.ts';
 import { checkRecovered } from './promotion.ts';
-import { otherVoters, type PrimaryMark, type RolePorts, type RoleReport } from './role-ports.ts';
+import { otherVoters, type PrimaryMark, type RolePorts, type SupervisorReport } from './role-ports.ts';
 import type { FileSteps } from './server-steps.ts';
 
 export type ReusePlan =
@@ -54,7 +54,7 @@ export async function reuseFiles(ports: RolePorts, files: FileSteps, mark: Prima
 }
 
 /** Whether a member is the primary, or can become it without help. */
-function mayServe(report: RoleReport | undefined): boolean {
+function mayServe(report: SupervisorReport | undefined): boolean {
   if (report === undefined || report.role === 'witness' || report.role === 'rewinding') return false;
   return report.role === 'primary' || report.role === 'standby' || report.problem === undefined;
 }

@@ -22,7 +22,7 @@ export const ROLES = [
   'upgrading',
 ] as const;
 
-export interface RoleReport {
+export interface SupervisorReport {
   readonly role: (typeof ROLES)[number] | 'witness';
   /** Whether it is a good choice for the next primary. */
   readonly isFit: boolean;
@@ -49,7 +49,7 @@ export interface RolePorts extends ReignPorts {
   readonly directory: FileMarks;
   readonly peers: {
     /** Undefined: no answer in time. */
-    report(member: MemberId, timeoutMs: number): Promise<RoleReport | undefined>;
+    report(member: MemberId, timeoutMs: number): Promise<SupervisorReport | undefined>;
   };
   /** Whether this member has a link to another. */
   readonly reaches: (member: MemberId) => boolean;
@@ -99,7 +99,7 @@ export function isAlone(ports: RolePorts): boolean {
 export async function findMember(
   { peers }: Pick<RolePorts, 'peers'>,
   members: readonly MemberId[],
-  test: (report: RoleReport) => boolean,
+  test: (report: SupervisorReport) => boolean,
   timeoutMs: number,
 ): Promise<MemberId | undefined> {
   const reports = await Promise.all(members.map((member) => peers.report(member, timeoutMs)));

@@ -7,9 +7,9 @@ import { QUESTION_MS, SIGN_OF_LIFE_MS } from '../limits.ts';
 import { foundedDatabase } from '../log/log-state.ts';
 import { catchUp } from '../reign/reign.ts';
 import type { LinkWatch } from './link-watch.ts';
-import { findMember, otherVoters, type RolePorts, type RoleReport } from './role-ports.ts';
+import { findMember, otherVoters, type RolePorts, type SupervisorReport } from './role-ports.ts';
 
-export function reigns(role: RoleReport['role'] | undefined): boolean {
+export function reigns(role: SupervisorReport['role'] | undefined): boolean {
   return ['primary', 'promoting', 'recovering', 'founding', 'upgrading'].includes(role ?? '');
 }
 
@@ -19,7 +19,7 @@ export function reigns(role: RoleReport['role'] | undefined): boolean {
  */
 export async function steer(
   parts: RolePorts,
-  own: RoleReport,
+  own: SupervisorReport,
   linkWatch: LinkWatch,
 ): Promise<number | undefined> {
   const { replica, archive, peers, self } = parts;
@@ -85,12 +85,12 @@ function followPrimary(
   if (hasCaughtUp && archive.state.phase !== 'draining') replica.transferLeadership(primary);
 }
 
-async function betterChoice(parts: RolePorts, own: RoleReport): Promise<MemberId | undefined> {
+async function betterChoice(parts: RolePorts, own: SupervisorReport): Promise<MemberId | undefined> {
   const { archive } = parts;
   const others = otherVoters(parts);
   if (foundedDatabase(archive.state) === undefined) {
     if (own.hasRestored) return undefined;
-    const isBetter = (other: RoleReport): boolean =>
+    const isBetter = (other: SupervisorReport): boolean =>
       other.hasRestored ||
       (own.problem !== undefined && other.problem === undefined && other.role !== 'witness');
     return findMember(parts, others, isBetter, QUESTION_MS);
@@ -102,8 +102,8 @@ async function betterChoice(parts: RolePorts, own: RoleReport): Promise<MemberId
     QUESTION_MS,
   );
   if (successor !== undefined || own.isFit) return successor;
-  const canServe = ({ role, isStopping, isResting }: RoleReport): boolean =>
+  const canServe = ({ role, isStopping, isResting }: SupervisorReport): boolean =>
     role === 'standby' && !isStopping && !isResting;
-  const isBetter = (other: RoleReport): boolean => other.isFit || (canServe(other) && !canServe(own));
+  const isBetter = (other: SupervisorReport): boolean => other.isFit || (canServe(other) && !canServe(own));
   return findMember(parts, others, isBetter, SIGN_OF_LIFE_MS);
 }

@@ -28,7 +28,7 @@ import { FailedTerms } from './failed-terms.ts';
 import { reuseFiles } from './former-primary.ts';
 import { LinkWatch } from './link-watch.ts';
 import { type PrimaryTerm, promote, recoverPrimary } from './promotion.ts';
-import { findMember, isAlone, otherVoters, type RolePorts, type RoleReport } from './role-ports.ts';
+import { findMember, isAlone, otherVoters, type RolePorts, type SupervisorReport } from './role-ports.ts';
 import type { PrimarySteps, ServerSteps, StandbySteps } from './server-steps.ts';
 import { StallWatch } from './stall-watch.ts';
 import { reigns, steer } from './steering.ts';
@@ -52,7 +52,7 @@ export class SupervisorCore<
   Primary extends PrimarySteps,
 > {
   readonly parts: Ports;
-  role: RoleReport['role'] = 'waiting';
+  role: SupervisorReport['role'] = 'waiting';
   /** The current run of the server once it has caught up. It stays through a promotion. */
   standby: Standby | undefined;
   primary: Primary | undefined;
@@ -94,7 +94,7 @@ export class SupervisorCore<
     return hasServed ? PRIMARY_WAIT_MS : FIRST_PRIMARY_WAIT_MS;
   }
 
-  report(): RoleReport {
+  report(): SupervisorReport {
     const { role, isStopping, primary, parts, steps } = this;
     const { transfer, shortage, isBetterElsewhere } = steps.troubles();
     const stall = reigns(role) ? this.stall.problem : undefined;
@@ -145,7 +145,7 @@ export class SupervisorCore<
     await changes.until(() => !replica.status().transferring, stretched(this.parts, QUESTION_MS));
   }
 
-  private become(role: RoleReport['role']): void {
+  private become(role: SupervisorReport['role']): void {
     if (role === this.role) return;
     this.role = role;
     this.takeoverAfter = undefined;

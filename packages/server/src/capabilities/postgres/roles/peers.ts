@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream';
 import type { MemberId } from '@synod/consensus';
 import type { BaseCopy } from '@synod/coordination/postgres/log/log-state.ts';
-import type { RoleReport } from '@synod/coordination/postgres/roles/role-ports.ts';
+import type { SupervisorReport } from '@synod/coordination/postgres/roles/role-ports.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
 import type { HealthFinding } from '../../../host/health.ts';
@@ -56,7 +56,7 @@ export type PeerAnswer<Request extends PostgresPeerRequest> = Request extends Up
   ? UpgradeAnswers[Request['about']]
   : PeerAnswers[Exclude<Request['kind'], 'upgrade'>];
 
-export interface PostgresReport extends RoleReport {
+export interface PostgresReport extends SupervisorReport {
   readonly version: string;
   /** Undefined: the member runs an earlier release. */
   readonly build?: BuildFacts | undefined;
