@@ -96,12 +96,13 @@ describe('the tricks of the platform', { skip, timeout: SUITE_TIMEOUT_MS }, () =
     await member.stop();
     member.addFlags('--postgres-read-memory=true', '--postgres-pause-writers=true');
     await cluster.start();
-    await eventually(
-      'the memory is read, or the system forbids it',
-      async () =>
-        (await member.metric('reads_memory')) === 1 ||
-        /memory cannot be read: E(ACCES|PERM)/.test(member.log()),
+    const outcome = await eventually('the member tries the memory', async () =>
+      (await member.metric('reads_memory')) === 1
+        ? 'read'
+        : /memory cannot be read: .*/.exec(member.log())?.[0],
     );
+    // The system may forbid it.
+    assert.match(outcome, /^read$|EACCES|EPERM/);
     await answersWaitForTheLog();
     await eventually('a load is paused', async () => {
       await valueAt(member.url, load(100));
