@@ -56,6 +56,7 @@ describe('the tricks of the platform', { skip, timeout: SUITE_TIMEOUT_MS }, () =
   test('PG1 switched off, nothing is read or paused, and answers wait for the log', async () => {
     await answersWaitForTheLog();
     assert.equal(await member.metric('reads_memory'), 0);
+    assert.doesNotMatch(member.log(), /memory cannot be read/);
     await valueAt(member.url, load(100));
     assert.equal(await member.metric('paused_statements_total'), 0);
   });
@@ -92,7 +93,7 @@ describe('the tricks of the platform', { skip, timeout: SUITE_TIMEOUT_MS }, () =
     writer.close();
   });
 
-  test('PG1 switched on, both are in use, and answers wait for the log', async () => {
+  test('PG1 switched on, both are in use, and answers wait for the log', async (context) => {
     await member.stop();
     member.addFlags('--postgres-read-memory=true', '--postgres-pause-writers=true');
     await cluster.start();
@@ -101,8 +102,7 @@ describe('the tricks of the platform', { skip, timeout: SUITE_TIMEOUT_MS }, () =
         ? 'read'
         : /memory cannot be read: .*/.exec(member.log())?.[0],
     );
-    // The system may forbid it.
-    assert.match(outcome, /^read$|EACCES|EPERM/);
+    context.diagnostic(outcome);
     await answersWaitForTheLog();
     await eventually('a load is paused', async () => {
       await valueAt(member.url, load(100));

@@ -2,7 +2,7 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { endianness } from 'node:os';
-import { PAGE_BYTES, parseLsn } from '@synod/coordination/postgres/log/positions.ts';
+import { lsnText, PAGE_BYTES, parseLsn } from '@synod/coordination/postgres/log/positions.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
@@ -58,7 +58,10 @@ async function locate(connection: SqlConnection, read: ReadMemory, address: numb
     const pageLsn = uint64At(read(at + lastOffset, page), PAGE_LSN_AT);
     return pageLsn > 0 && offsetOf(pageLsn) === lastOffset;
   });
-  if (!agrees || pagesAt === undefined) throw new Error('this build of PostgreSQL has another layout');
+  if (!agrees || pagesAt === undefined)
+    throw new Error(
+      `its ${agrees ? 'WAL buffers are' : 'WAL position is'} not where Synod expects (at ${lsnText(lsn)}). This build may have another layout`,
+    );
   return {
     reserved,
     page: (pageLsn) => read(pagesAt + offsetOf(pageLsn), page),
