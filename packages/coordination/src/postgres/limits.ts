@@ -41,6 +41,10 @@ export const PACING = {
   nudgeMs: 1,
   /** They all do if another process has waited this long for such a lock. */
   blockedMs: 50,
+  /** Or if the pacer's own question has waited this long. */
+  lateMs: 250,
+  /** On a busy machine they run on for longer. After this much WAL, they stay where they are until their next slice. */
+  nudgeBytes: 16 * MIB,
   /** A statement counts as long when it or its transaction has this age. */
   longMs: 20,
   /** When the backlog is gone, they first run in slices of this length. A scan can write 10 MB of WAL in a slice. */

@@ -63,7 +63,7 @@ describe('the tricks of the platform', { skip, timeout: SUITE_TIMEOUT_MS }, () =
 
   test('a pacer whose log stands still pauses only the load, and outside the locks of the WAL', async (context) => {
     const limits = { ...PACING };
-    Object.assign(PACING, { pauseMsMax: Number.POSITIVE_INFINITY });
+    Object.assign(PACING, { pauseMsMax: Infinity, nudgeBytes: Infinity, hiddenBytes: Infinity });
     context.after(() => Object.assign(PACING, limits));
     const writer = await behindGate(member);
     const withConnection = async (work: (connection: SqlConnection) => Promise<void>) => {

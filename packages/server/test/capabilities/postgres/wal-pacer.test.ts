@@ -104,10 +104,11 @@ test('WAL that keeps growing without a known writer counts against all statement
 
 test('a paused process is in the way if it shows a lock, and all are if another one stays blocked', () => {
   const writers = new WalWriters();
-  const inTheWayAt = (nowMs: number) => {
-    writers.see(sample('0/0', { a: 'IO:WALWrite', b: ':', other: 'LWLock:WALInsert' }), nowMs);
+  const inTheWayAt = (nowMs: number, lsn = '0/0') => {
+    writers.see(sample(lsn, { a: 'IO:WALWrite', b: ':', other: 'LWLock:WALInsert' }), nowMs);
     return writers.inTheWay(['a', 'b'], nowMs);
   };
   assert.deepEqual(inTheWayAt(0), ['a']);
   assert.deepEqual(inTheWayAt(PACING.blockedMs + 1), ['a', 'b']);
+  assert.deepEqual(inTheWayAt(PACING.blockedMs + 2, '1/0'), [], 'their WAL is bounded');
 });

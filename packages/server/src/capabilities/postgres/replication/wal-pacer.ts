@@ -81,7 +81,7 @@ export class WalPacer {
         // PG10: a holder of an advisory lock must run in order to end.
         if (this.isInDoubt() || (paused.ids.length > 0 && nowMs - paused.sinceMs > PACING.pauseMsMax))
           giveSlice(writers.ids);
-        else if (nowMs - askedAtMs > PACING.blockedMs) {
+        else if (nowMs - askedAtMs > PACING.lateMs && writers.mayNudge) {
           askedAtMs = nowMs;
           paused.nudge(PACING.nudgeMs, paused.ids);
         }

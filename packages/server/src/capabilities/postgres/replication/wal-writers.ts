@@ -76,6 +76,11 @@ export class WalWriters {
     this.blockedSinceMs = new Map(blocked.map(({ id }) => [id, this.blockedSinceMs.get(id) ?? nowMs]));
   }
 
+  /** Whether the paused processes may write some more WAL in order to leave a lock. */
+  get mayNudge(): boolean {
+    return this.lsn - (this.unexplained?.lsn ?? this.lsn) < PACING.nudgeBytes;
+  }
+
   /** The WAL up to the next sample needs no other explanation. */
   knownOnesRun(): void {
     this.unexplained = undefined;
@@ -86,6 +91,7 @@ export class WalWriters {
    * copies into a buffer does not, so all count once another process has waited for long.
    */
   inTheWay(pausedIds: readonly string[], nowMs: number): readonly string[] {
+    if (!this.mayNudge) return [];
     if ([...this.blockedSinceMs.values()].some((sinceMs) => nowMs - sinceMs > PACING.blockedMs)) {
       this.blockedSinceMs.clear();
       return pausedIds;
