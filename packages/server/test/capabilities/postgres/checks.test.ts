@@ -1,7 +1,7 @@
 /** What the checks of the user's databases conclude, without a PostgreSQL. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SubscriptionWatch } from '../../../src/capabilities/postgres/checks/failing-subscriptions.ts';
+import { FailingSubscriptions } from '../../../src/capabilities/postgres/checks/failing-subscriptions.ts';
 import { idleSettingFindings } from '../../../src/capabilities/postgres/checks/idle-settings.ts';
 import { lackFindings, misfitAmong } from '../../../src/capabilities/postgres/checks/lacks.ts';
 import type { Lack } from '../../../src/capabilities/postgres/checks/need-trials.ts';
@@ -77,7 +77,7 @@ test('old ids get a warning long before the stop, but not at the age at which au
 });
 
 test('a subscription fails if its errors go on, and not for one error or one restart', async () => {
-  const watch = new SubscriptionWatch();
+  const watch = new FailingSubscriptions();
   const counts = [];
   for (const look of ['0f', '1t', '1f', '1f', '1f', '2f', '3f', '3f', '3f'])
     counts.push((await watch.findings(answering(['1', 'feed', ...look]))).length);

@@ -1,16 +1,19 @@
 /** Asks a member's running PostgreSQL how well it can serve the user's databases, and what its operator should know. */
 
+import type { MemberId } from '@synod/consensus';
 import { QUESTION_MS } from '@synod/coordination/postgres/limits.ts';
 import { otherVoters } from '@synod/coordination/postgres/roles/role-ports.ts';
+import type { Log } from '@synod/runtime/log/log.ts';
+import type { HostDisk } from '../../../base/disk/disk-api.ts';
 import { type HealthFinding, warning } from '../../../host/health.ts';
-import type { PostgresReport } from '../roles/peers.ts';
-import type { RoleParts } from '../roles/role-parts.ts';
+import type { WalArchive } from '../log/archive.ts';
 import { type BuildFacts, currentBuild } from '../server/builds.ts';
 import type { ServerProcess } from '../server/server-process.ts';
-import { GROUP_NAME, MEMBER_NAME } from '../settings/settings.ts';
+import { GROUP_NAME, MEMBER_NAME, type PostgresSettings } from '../settings/settings.ts';
 import { SQL_STATE, SqlFailure } from '../wire/messages.ts';
+import type { CheckedVoter, DatabaseCheckReport } from './check-report.ts';
 import { type ListedDatabase, listDatabases, visit } from './databases.ts';
-import { SubscriptionWatch } from './failing-subscriptions.ts';
+import { FailingSubscriptions } from './failing-subscriptions.ts';
 import { alteredSystemFindings, idleSettingFindings } from './idle-settings.ts';
 import { lackFindings, misfitAmong } from './lacks.ts';
 import { COMPARE_MS, LACKS_MAX, LOOK_MS, RECOUNT } from './limits.ts';
@@ -23,16 +26,24 @@ const CROWDED_OUT = warning(
   'Raise `max_wal_senders` in `--postgres-settings`.',
 );
 
+type CheckParts = Parameters<typeof otherVoters>[0] & {
+  readonly archive: WalArchive;
+  readonly disk: HostDisk;
+  readonly log: Log;
+  readonly settings: PostgresSettings;
+  readonly peers: { report(member: MemberId, timeoutMs: number): Promise<CheckedVoter | undefined> };
+};
+
 /** One run of the server in one role. */
 interface Stint {
   readonly server: ServerProcess;
   readonly role: 'standby' | 'primary';
-  readonly subscriptions: SubscriptionWatch;
+  readonly subscriptions: FailingSubscriptions;
   readonly recount: Recount | undefined;
   /** By job: when it last began. Infinite while it runs. */
   readonly begunAtMs: Map<string, number>;
   /** The other voters that have answered. */
-  voters: readonly PostgresReport[];
+  voters: readonly CheckedVoter[];
   /** The last look got no connection. */
   isCrowdedOut?: boolean;
   /** Undefined before the first look. */
@@ -45,11 +56,11 @@ interface Stint {
 }
 
 export class DatabaseChecks {
-  private readonly parts: RoleParts;
+  private readonly parts: CheckParts;
   private readonly trials: NeedTrials;
   private stint: Stint | undefined;
 
-  constructor(parts: RoleParts) {
+  constructor(parts: CheckParts) {
     this.parts = parts;
     this.trials = new NeedTrials(() => parts.archive.state);
   }
@@ -77,7 +88,7 @@ export class DatabaseChecks {
     if (recount !== undefined) this.every(stint, 'count dead rows', 0, () => recount.step(seen.databases));
   }
 
-  report(): Partial<Pick<PostgresReport, 'misfit' | 'needs' | 'findings' | 'transactionIdAge' | 'build'>> {
+  report(): DatabaseCheckReport & { readonly build?: BuildFacts } {
     const { stint, trials } = this;
     if (!stint?.server.isRunning) return {};
     const { role, voters, seen } = stint;
@@ -112,7 +123,7 @@ export class DatabaseChecks {
     return {
       server,
       role,
-      subscriptions: new SubscriptionWatch(),
+      subscriptions: new FailingSubscriptions(),
       recount,
       begunAtMs: new Map(),
       voters: [],

@@ -13,7 +13,7 @@ const SUBSCRIPTIONS = `select s.oid, format('%I in the database %I', subname, da
   where subenabled or subdisableonerr and errors > 0 order by 2`;
 const NAMED_MAX = 5;
 
-export class SubscriptionWatch {
+export class FailingSubscriptions {
   /** By id: the last looks, the oldest first. */
   private looks = new Map<string, { readonly errors: number; readonly isDown: boolean }[]>();
 

@@ -3,12 +3,10 @@
  * That order has no circle, so primaries do not go round. What every member lacks stops nothing.
  */
 import { degraded, failure, type HealthFinding, warning } from '../../../host/health.ts';
-import type { PostgresReport } from '../roles/peers.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
+import type { CheckedVoter } from './check-report.ts';
 import { LACKS_MAX } from './limits.ts';
 import type { Lack } from './need-trials.ts';
-
-type Voter = Pick<PostgresReport, 'role' | 'isFit' | 'needs'>;
 
 const REMEDIES: Record<Lack['kind'], string> = {
   package:
@@ -22,10 +20,10 @@ const REMEDIES: Record<Lack['kind'], string> = {
 
 /** Why another voter would serve better. A primary hands over to any fit standby, so all of those must be better. */
 export function misfitAmong(
-  voters: readonly Voter[],
+  voters: readonly CheckedVoter[],
   { lacks, role }: { readonly lacks: readonly Lack[]; readonly role: 'standby' | 'primary' },
 ): string | undefined {
-  const advantageOf = ({ needs }: Voter): Lack | undefined =>
+  const advantageOf = ({ needs }: CheckedVoter): Lack | undefined =>
     needs !== undefined &&
     needs.lacks.length < LACKS_MAX.reported &&
     needs.lacks.every((other) => lacks.some(({ key }) => key === other.key))
@@ -39,7 +37,7 @@ export function misfitAmong(
 
 /** What all members lack may be a leftover that nobody uses. Versions differ for a while whenever machines are updated. */
 export function lackFindings(
-  voters: readonly Voter[],
+  voters: readonly CheckedVoter[],
   { lacks, role }: { readonly lacks: readonly Lack[]; readonly role: 'standby' | 'primary' },
 ): HealthFinding[] {
   const isGrave = ({ key, kind }: Lack): boolean =>

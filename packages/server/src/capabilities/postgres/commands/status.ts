@@ -1,7 +1,7 @@
 /** `synod postgres status` and `synod postgres hand-over`. */
 import { alignedText } from '../../../terminal/process/help-layout.ts';
-import { checkFindings } from '../checks/findings.ts';
 import type { OperatorAnswer, OperatorRequest, PostgresStatus } from '../proxy/operator-requests.ts';
+import { checkFindings } from '../proxy/status-findings.ts';
 import { connectAsOperator, type DatabaseUrlOption, databaseUrl } from './database-url.ts';
 
 export async function showStatus(options: DatabaseUrlOption & { readonly json?: boolean }): Promise<void> {

@@ -21,7 +21,7 @@ export interface WalRecord {
 }
 
 /** Only for a kind of record that refers to no page of a table. */
-export interface RecordKind {
+export interface WalRecordKind {
   readonly manager: number;
   readonly operation: number;
 }
@@ -30,13 +30,13 @@ export class WalRecordScanner {
   readonly found: WalRecord[] = [];
   /** Records before this position may have been missed, because the WAL is damaged. 0: none was. */
   damageLsn = 0;
-  private readonly kind: RecordKind;
+  private readonly kind: WalRecordKind;
   /** Of the last whole record. */
   private lastLsn: number | undefined;
   /** The record that goes on in the next page. Of another kind, only the header is kept. */
   private open: { readonly lsn: number; bytes: Buffer } | undefined;
 
-  constructor(kind: RecordKind) {
+  constructor(kind: WalRecordKind) {
     this.kind = kind;
   }
 

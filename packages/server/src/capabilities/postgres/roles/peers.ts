@@ -5,8 +5,7 @@ import type { BaseCopy } from '@synod/coordination/postgres/log/log-state.ts';
 import type { SupervisorReport } from '@synod/coordination/postgres/roles/role-ports.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
-import type { HealthFinding } from '../../../host/health.ts';
-import type { NeedPlace } from '../checks/need-trials.ts';
+import type { DatabaseCheckReport } from '../checks/check-report.ts';
 import type { MovedSession } from '../moving/session-state.ts';
 import type { BuildFacts } from '../server/builds.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
@@ -56,7 +55,7 @@ export type PeerAnswer<Request extends PostgresPeerRequest> = Request extends Up
   ? UpgradeAnswers[Request['about']]
   : PeerAnswers[Exclude<Request['kind'], 'upgrade'>];
 
-export interface PostgresReport extends SupervisorReport {
+export interface PostgresReport extends SupervisorReport, DatabaseCheckReport {
   readonly version: string;
   /** Undefined: the member runs an earlier release. */
   readonly build?: BuildFacts | undefined;
@@ -65,14 +64,6 @@ export interface PostgresReport extends SupervisorReport {
   readonly freeBytes: number;
   /** The primary names those that are off since a restore. */
   readonly haltedSubscriptions?: readonly string[] | undefined;
-  /** Why another voter would serve the databases better. */
-  readonly misfit?: string | undefined;
-  /** What its machine lacks for the databases, and the keys of what other voters lack and it has. Undefined: it runs no checks. */
-  readonly needs?: { readonly lacks: readonly NeedPlace[]; readonly proven: readonly string[] } | undefined;
-  /** Of its checks. Each problem continues the words "PostgreSQL at NAME:". */
-  readonly findings?: readonly HealthFinding[] | undefined;
-  /** That of the oldest unfrozen transaction id in any database. */
-  readonly transactionIdAge?: number | undefined;
 }
 
 export class PostgresPeers {

@@ -2,9 +2,9 @@
 import { listText } from '@synod/coordination/order/list-text.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import { degraded, failure, type HealthFinding } from '../../../host/health.ts';
-import type { PostgresMemberStatus, PostgresStatus } from '../proxy/operator-requests.ts';
 import { haltFindings } from '../roles/halted-subscriptions.ts';
 import { buildFindings } from '../server/builds.ts';
+import type { PostgresMemberStatus, PostgresStatus } from './operator-requests.ts';
 
 /** @param without names of members */
 export function databaseFindings(
