@@ -31,7 +31,7 @@ export type ProgramChoice = Pick<PostgresSettings, 'binDirectory' | 'systemUser'
 const MAJOR_MIN = 15;
 const USUAL_USERS = ['postgres', 'node', 'nobody'];
 /** Where Debian, the project's RPMs, Alpine, Homebrew and Postgres.app put the programs, outside of PATH. */
-const USUAL_DIRECTORIES = [
+export const USUAL_DIRECTORIES = [
   '/usr/lib/postgresql/*/bin',
   '/usr/pgsql-*/bin',
   '/usr/libexec/postgresql*',

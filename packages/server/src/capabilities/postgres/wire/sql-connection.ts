@@ -25,8 +25,16 @@ export class SqlConnection extends MessageStream {
   /** What a request to cancel a statement of this session must name, in hex. */
   cancelKey = '';
 
-  /** Logs in. Destroys the stream if that fails. */
-  static async open(stream: Duplex, startup: StartupRequest, secret?: ScramSecret): Promise<SqlConnection> {
+  /**
+   * Logs in. Destroys the stream if that fails.
+   * @param withoutScram answers a request for another kind of login, if it can
+   */
+  static async open(
+    stream: Duplex,
+    startup: StartupRequest,
+    secret?: ScramSecret,
+    withoutScram?: (request: Buffer) => string | undefined,
+  ): Promise<SqlConnection> {
     const connection = new SqlConnection(stream);
     try {
       stream.write(startupMessage(startup));
@@ -34,7 +42,10 @@ export class SqlConnection extends MessageStream {
         const { type, body } = await connection.next();
         if (type === ANSWER.ready) return connection;
         if (type === ANSWER.cancelKey) connection.cancelKey = body.toString('hex');
-        if (type === ANSWER.authentication) await connection.authenticate(body.readInt32BE(), secret);
+        if (type !== ANSWER.authentication) continue;
+        const answer = withoutScram?.(body);
+        if (answer === undefined) await connection.authenticate(body.readInt32BE(), secret);
+        else stream.write(message(REQUEST.password, answer));
       }
     } catch (error) {
       stream.destroy();
