@@ -15,6 +15,7 @@ const SQLITE_DRILL = 'npm run drill:sqlite --';
 const CHART_DRILL = 'npm run drill -- --chart';
 const WITH_TWO_POSTGRES = `SYNOD_POSTGRES_BIN=${TWO_POSTGRES} `;
 const POSTGRES_UPGRADE = `${WITH_TWO_POSTGRES}${INTEROP} interop/postgres/upgrade.test.ts`;
+const POSTGRES_IMPORT = `${WITH_TWO_POSTGRES}${INTEROP} interop/postgres/import.test.ts`;
 const PROTOCOLS = ['raft', 'paxos'];
 const TARGETS = { raft: 'synod', paxos: 'synod-paxos' };
 /** These long files try crashes, hung disks, backups, recovery and secrets, where a fault loses or exposes data. */
@@ -87,6 +88,7 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
           'npm run drill -- copy --consensus raft',
           'npm run drill -- fill-disk --consensus raft',
           `SYNOD_INTEROP_TARGET=${TARGETS.paxos} ${POSTGRES_UPGRADE}`,
+          `SYNOD_INTEROP_TARGET=${TARGETS.raft} ${POSTGRES_IMPORT}`,
         ),
         // `--short` would skip most tests of these suites.
         ...suites
@@ -152,9 +154,10 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
       installs: [`${INSTALL_TOOLS} --two-postgres`],
       steps: steps(
         ...Object.keys(DRILLS).map(
-          (name) => `${name === 'postgres-upgrade' ? WITH_TWO_POSTGRES : ''}npm run drill -- ${name}`,
+          (name) => `${name.startsWith('postgres-') ? WITH_TWO_POSTGRES : ''}npm run drill -- ${name}`,
         ),
         POSTGRES_UPGRADE,
+        POSTGRES_IMPORT,
       ),
     },
     {

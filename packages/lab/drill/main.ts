@@ -37,16 +37,18 @@ const command: Command = new Command('npm run drill --')
       'build a bug into the members, and run the drill that must then fail',
     ).choices(Object.keys(DRILL_BUGS)),
   )
+  .option('--megabytes <size>', 'of the database that postgres-import moves', '30')
   .option('--keep', 'keep the data and logs of a drill that passes', false)
   .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : 2))
   .parse();
-const { consensus, short, managed, chart, shell, keep, plant } = command.opts<{
+const { consensus, short, managed, chart, shell, keep, plant, megabytes } = command.opts<{
   consensus: string;
   short: boolean;
   managed?: true;
   chart?: true;
   shell?: true;
   keep: boolean;
+  megabytes: string;
   plant?: keyof typeof DRILL_BUGS;
 }>();
 if ((short || managed || chart) && command.args.length > 0)
@@ -103,6 +105,7 @@ async function runDrill(name: string, protocol: string): Promise<string> {
     env: {
       ...process.env,
       TMPDIR: directory,
+      SYNOD_DRILL_MEGABYTES: megabytes,
       ...(plant && { NODE_OPTIONS: `--import=${import.meta.resolve('./plant.ts')}?${plant}` }),
     },
   });

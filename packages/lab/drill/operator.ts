@@ -15,6 +15,8 @@ export interface Place {
   readonly as?: string;
   /** Further examples, and what stands for each. */
   readonly words?: Readonly<Record<string, string>>;
+  /** For each line. Default: three minutes. */
+  readonly timeoutMs?: number;
   /** Called for a line that is a comment. */
   readonly onComment?: (line: string) => Promise<unknown> | undefined;
 }
@@ -57,7 +59,7 @@ export class Operator {
     const command = await this.translate(line, place);
     const { directory, say } = this.site.plan;
     const startedMs = performance.now();
-    const ran = await this.shell(command, place.on);
+    const ran = await this.shell(command, place.on, place.timeoutMs);
     const seconds = ((performance.now() - startedMs) / 1_000).toFixed(1);
     say(
       `${place.on.name}$ ${command.replaceAll(directory, '…')}  (${ran.code === 0 ? '' : `code ${ran.code}, `}${seconds} s)`,
@@ -142,12 +144,12 @@ export class Operator {
     };
   }
 
-  private shell(command: string, machine: Machine): Promise<Ran> {
+  private shell(command: string, machine: Machine, timeout = COMMAND_TIMEOUT_MS): Promise<Ran> {
     const env = {
       PATH: [machine.path('/usr/local/bin'), dirname(process.execPath), process.env['PATH']].join(delimiter),
       ...this.credentials(command, machine),
     };
-    const options = { env, cwd: this.site.plan.directory, timeout: COMMAND_TIMEOUT_MS };
+    const options = { env, cwd: this.site.plan.directory, timeout };
     return new Promise((resolve) => {
       const child = execFile(
         'bash',

@@ -57,6 +57,13 @@ export const DRILL_BUGS = {
     find: 'standby.promote(reign, withoutWorkers(parts.settings.parameters));',
     replacement: 'standby.promote(reign); await new Promise((resolve) => setTimeout(resolve, 1_000));',
   },
+  // An import only makes its source read-only by default, which a client can override.
+  'import-without-triggers': {
+    drill: 'postgres-import',
+    file: 'import/fence.ts',
+    find: 'triggerFunction(REFUSE)',
+    replacement: "triggerFunction('')",
+  },
   // This release writes the rows of keys in a new format before the cluster version has risen. It reads both formats.
   'format-before-rise': {
     drill: 'way-back-short',

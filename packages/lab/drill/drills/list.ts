@@ -16,6 +16,7 @@ import {
 } from './managed.ts';
 import { GROW_AND_SHRINK, REPLACE_ALL, replace, UPGRADE } from './members.ts';
 import { MISTAKE } from './mistake.ts';
+import { POSTGRES_IMPORT } from './postgres-import.ts';
 import { POSTGRES_UPGRADE } from './postgres-upgrade.ts';
 import { SCALE } from './scale.ts';
 import { SETTINGS } from './settings.ts';
@@ -47,6 +48,7 @@ export const DRILLS: Readonly<Record<string, Drill>> = {
   'way-back-short': WAY_BACK_SHORT,
   'bad-release': BAD_RELEASE,
   mistake: MISTAKE,
+  'postgres-import': POSTGRES_IMPORT,
   'postgres-upgrade': POSTGRES_UPGRADE,
   settings: SETTINGS,
   certificates: CERTIFICATES,

@@ -1,5 +1,6 @@
 /** Reads a PostgreSQL URL, and connects to the first of its hosts that answers. */
 
+import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { connect, isIP, type Socket } from 'node:net';
@@ -23,6 +24,8 @@ export interface DatabaseUrl {
   readonly password: string | undefined;
   readonly database: string;
   readonly options: URLSearchParams;
+  /** The server is no member. libpq's variables are meant for the cluster, so they do not apply. Logins may be older than SCRAM. */
+  readonly isForeign?: true;
 }
 
 const DEV_HOSTS = '127.0.0.1:2385,127.0.0.1:2395,127.0.0.1:2405';
@@ -31,8 +34,19 @@ const SSL_MODES = ['disable', 'allow', 'prefer', 'require', 'verify-ca', 'verify
 const CONNECT_TIMEOUT_MS = 5_000;
 /** Longer than a member is silent in a hand-over. */
 const SILENCE_MS = 60_000;
+const CLEAR_TEXT_LOGIN = 3;
+const MD5_LOGIN = 5;
 
 export function databaseUrl({ url = urlOfEnvironment() || devUrl() }: DatabaseUrlOption): DatabaseUrl {
+  return parsed(url, process.env['PGPASSWORD']);
+}
+
+/** @param password applies if the URL has none */
+export function foreignUrl(url: string, password: string): DatabaseUrl {
+  return { ...parsed(url, password), isForeign: true };
+}
+
+function parsed(url: string, defaultPassword: string | undefined): DatabaseUrl {
   const problem = new Error(
     'the URL must have the form postgres://USER:PASSWORD@HOST:PORT/DATABASE, with %XX for special characters',
   );
@@ -46,7 +60,7 @@ export function databaseUrl({ url = urlOfEnvironment() || devUrl() }: DatabaseUr
       return { host: decodeURIComponent(host), port: Number(port) };
     }),
     user: decodeURIComponent(user || 'postgres'),
-    password: password === undefined ? process.env['PGPASSWORD'] : decodeURIComponent(password),
+    password: password === undefined ? defaultPassword : decodeURIComponent(password),
     database: decodeURIComponent(database || 'postgres'),
     options: new URLSearchParams(query),
   };
@@ -94,9 +108,14 @@ export async function connectTo(
       ? connect(`${host}/.s.PGSQL.${port}`)
       : connect({ host, port, noDelay: true });
     try {
-      const stream = await withTimeout(secured(socket, host, url.options), CONNECT_TIMEOUT_MS, 'connecting');
+      const stream = await withTimeout(secured(socket, host, url), CONNECT_TIMEOUT_MS, 'connecting');
       return await withTimeout(
-        SqlConnection.open(stream, { version: OPENING.version3, parameters }, passwordSecret(url.password)),
+        SqlConnection.open(
+          stream,
+          { version: OPENING.version3, parameters },
+          passwordSecret(url.password),
+          (request) => url.isForeign && olderLogin(request, url),
+        ),
         SILENCE_MS,
         'the login',
       );
@@ -108,21 +127,27 @@ export async function connectTo(
   throw new Error(failures.join('; '));
 }
 
-function describeFailure(error: NodeJS.ErrnoException, { options }: DatabaseUrl): string {
-  const hasCertificate = optionIn(options, 'sslcert') !== undefined;
+function olderLogin(request: Buffer, { user, password }: DatabaseUrl): string | undefined {
+  const method = request.readInt32BE();
+  if (method !== MD5_LOGIN) return method === CLEAR_TEXT_LOGIN ? password : undefined;
+  return `md5${hash('md5', Buffer.concat([Buffer.from(hash('md5', `${password}${user}`)), request.subarray(4)]))}`;
+}
+
+function describeFailure(error: NodeJS.ErrnoException, url: DatabaseUrl): string {
+  const hasCertificate = optionIn(url, 'sslcert') !== undefined;
   const nameOf = (name: string): string => `${name === 'cacert' ? 'sslrootcert' : `ssl${name}`} in the URL`;
   const ofTls = error.code === 'ECONNRESET' ? undefined : tlsFailureText(error, { hasCertificate, nameOf });
   return ofTls ?? (error.message || String(error.code));
 }
 
 /** The options and variables mean what they mean in libpq. */
-function optionIn(options: URLSearchParams, name: string): string | undefined {
-  return options.get(name) ?? process.env[`PG${name.toUpperCase()}`];
+function optionIn({ options, isForeign }: DatabaseUrl, name: string): string | undefined {
+  return options.get(name) ?? (isForeign ? undefined : process.env[`PG${name.toUpperCase()}`]);
 }
 
-async function secured(socket: Socket, host: string, options: URLSearchParams): Promise<Socket> {
+async function secured(socket: Socket, host: string, url: DatabaseUrl): Promise<Socket> {
   await once(socket, 'connect');
-  const option = (name: string): string | undefined => optionIn(options, name);
+  const option = (name: string): string | undefined => optionIn(url, name);
   const mode = option('sslmode') ?? (option('sslrootcert') === 'system' ? 'verify-full' : 'prefer');
   if (!SSL_MODES.includes(mode)) throw new Error(`sslmode must be one of ${SSL_MODES.join(', ')}`);
   if (mode === 'disable') return socket;

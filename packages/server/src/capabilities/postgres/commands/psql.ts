@@ -56,7 +56,7 @@ async function scriptOnStdin(): Promise<string> {
 }
 
 /** Unlike arguments, variables are hidden from other users. */
-function variablesOf({ hosts, user, password, database, options }: DatabaseUrl): NodeJS.ProcessEnv {
+export function variablesOf({ hosts, user, password, database, options }: DatabaseUrl): NodeJS.ProcessEnv {
   const ports = hosts.map(({ port }) => port);
   return {
     ...Object.fromEntries(Array.from(options, ([name, value]) => [variableOf(name), value])),

@@ -45,6 +45,7 @@ export function addTools(program: Command): void {
     .option('--no-rehearsal', 'do not first load the schema into an empty database of the new version')
     .addHelpText('after', examples('upgrade --check', 'upgrade --to 18'))
     .action((options) => run(async () => (await import('./upgrade.ts')).upgrade(options)));
+  addImport(online('import', 'move a running PostgreSQL database into the cluster'));
   online('psql', 'run psql, or a small SQL shell if psql is not installed')
     .argument('[arguments...]', 'for psql; the small shell knows only -c SQL')
     .allowUnknownOption()
@@ -67,6 +68,31 @@ export function addTools(program: Command): void {
     .addHelpText('after', examples('reset-password --data-dir /var/lib/synod/data'))
     .action((options) => run(async () => (await import('./reset-password.ts')).resetPassword(options)));
   addRestore(postgres);
+}
+
+function addImport(command: Command): void {
+  command
+    .argument('<source>', 'its URL; the password may be in SOURCE_PGPASSWORD instead')
+    .addOption(new Option('--check', 'only check both sides').conflicts(['finish', 'cancel']))
+    .addOption(
+      new Option('--finish', 'compare, make the source read-only, and open the copy').conflicts('cancel'),
+    )
+    .option('--cancel', 'drop the copy, and clean up at the source')
+    .option('--database <name>', 'its name in the cluster (default: as at the source)')
+    .option('--source-for-members <url>', 'the source as the members reach it, with their paths of TLS files')
+    .option('--long-pause', 'accept that --finish copies much data while nobody can write')
+    .option('--schema-changed', 'with --finish: you have repeated the source’s changes of schema in the copy')
+    .addHelpText(
+      'after',
+      '\nThe import goes on without the command. Run it again, on any machine, to resume or to see the lag.',
+    )
+    .addHelpText(
+      'after',
+      examples('import postgres://admin@old/shop', 'import postgres://admin@old/shop --finish'),
+    )
+    .action((source, options) =>
+      run(async () => (await import('../import/import-command.ts')).importDatabase(source, options)),
+    );
 }
 
 function addRestore(postgres: Command): void {
