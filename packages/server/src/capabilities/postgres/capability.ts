@@ -13,7 +13,7 @@ export const postgres: Capability<PostgresSettings> = {
   flags: POSTGRES_FLAGS,
   clientCertificates: { postgres: 'unusual' },
   configure: configurePostgres,
-  tools: { names: ['postgres'], load: async () => (await import('./commands/tools.ts')).addTools },
+  tools: { names: ['postgres'], load: async () => (await import('./tools.ts')).addTools },
   commands: commandsOf(() => import('./undo/undo-command.ts'), {
     'undo postgres': ['undoPostgres', 'open the database as it was at an earlier time'],
   }),

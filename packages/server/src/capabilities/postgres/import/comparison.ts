@@ -4,11 +4,15 @@ import type { SqlConnection } from '../wire/sql-connection.ts';
 import { SMALL_TABLE_BYTES, TABLE_HOLD_MS } from './limits.ts';
 import type { Sides } from './sides.ts';
 import { arrives, catchUp } from './subscription.ts';
-import type { Table } from './tables.ts';
+import type { SourceTable } from './tables.ts';
 
 const LOCK_NOT_AVAILABLE = '55P03';
 
-export function digestOf({ name, columns, filter }: Pick<Table, 'name' | 'columns' | 'filter'>): string {
+export function digestOf({
+  name,
+  columns,
+  filter,
+}: Pick<SourceTable, 'name' | 'columns' | 'filter'>): string {
   return `select count(*), sum(hashtextextended(row(${columns})::text collate "C", 0)) from only ${name} ${filter}`;
 }
 
@@ -26,7 +30,7 @@ export async function differing(
 export async function compareUnderLoad(
   sides: Sides,
   copy: SqlConnection,
-  tables: readonly Table[],
+  tables: readonly SourceTable[],
 ): Promise<string[]> {
   const reader = await sides.connect(sides.plan.sourceUrl);
   const different: string[] = [];
@@ -53,7 +57,7 @@ export async function compareUnderLoad(
 async function takeSnapshots(
   sides: Sides,
   { reader, copy }: Record<'reader' | 'copy', SqlConnection>,
-  { name }: Table,
+  { name }: SourceTable,
 ): Promise<boolean> {
   const begin = 'begin isolation level repeatable read';
   try {

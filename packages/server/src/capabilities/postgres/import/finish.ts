@@ -10,7 +10,7 @@ import { CUT_WAIT_MS } from './limits.ts';
 import { type CopyState, column, type Sides, stateAt } from './sides.ts';
 import { identifier, literal, namesText } from './sql-text.ts';
 import { arrives, catchUp, dropPublication, dropSubscription, SUBSCRIBED_TABLES } from './subscription.ts';
-import { type Table, tablesAt, USER_RELATIONS, weighPause } from './tables.ts';
+import { type SourceTable, tablesAt, USER_RELATIONS, weighPause } from './tables.ts';
 
 /** These would write past the fence. */
 const HIDDEN_WRITERS = `select format('The source''s subscription %I still writes. Disable it.', subname) from pg_subscription
@@ -69,7 +69,7 @@ export async function conclude(sides: Sides): Promise<void> {
 }
 
 /** Resolves to the tables that are equal. */
-async function prepare(sides: Sides, copy: SqlConnection, programs: ClientPrograms): Promise<Table[]> {
+async function prepare(sides: Sides, copy: SqlConnection, programs: ClientPrograms): Promise<SourceTable[]> {
   const { source, cluster, database } = sides;
   const { followed, others } = await tablesByWay(sides, copy);
   const problems = [
@@ -107,7 +107,7 @@ async function copyTheRest(
   sides: Sides,
   copy: SqlConnection,
   programs: ClientPrograms,
-  compared: readonly Table[],
+  compared: readonly SourceTable[],
 ): Promise<void> {
   const { source } = sides;
   if (!(await arrives(sides, CUT_WAIT_MS)))
@@ -138,9 +138,9 @@ async function copyTheRest(
 async function tablesByWay(
   { source }: Sides,
   copy: SqlConnection,
-): Promise<Record<'followed' | 'others', Table[]>> {
+): Promise<Record<'followed' | 'others', SourceTable[]>> {
   const subscribed = new Set(await column(copy, SUBSCRIBED_TABLES));
-  const isFollowed = ({ name, isPublished }: Table): boolean => isPublished && subscribed.has(name);
+  const isFollowed = ({ name, isPublished }: SourceTable): boolean => isPublished && subscribed.has(name);
   const tables = await tablesAt(source);
   return { followed: tables.filter(isFollowed), others: tables.filter((table) => !isFollowed(table)) };
 }
@@ -150,7 +150,7 @@ async function transfer(
   { source }: Sides,
   copy: SqlConnection,
   programs: ClientPrograms,
-  tables: readonly Table[],
+  tables: readonly SourceTable[],
 ): Promise<void> {
   const deletions = tables.map(({ name, filter }) => `delete from only ${name} ${filter};`);
   await copy.query(`${deletions.join('')} select count(lo_unlink(oid)) from pg_largeobject_metadata`);

@@ -6,7 +6,7 @@ import { PAUSE_BYTES_MAX } from './limits.ts';
 import type { Sides } from './sides.ts';
 import { namesText } from './sql-text.ts';
 
-export interface Table {
+export interface SourceTable {
   /** With its schema, and quoted. */
   readonly name: string;
   readonly columns: string;
@@ -50,12 +50,15 @@ const TABLES = `select json_build_object(
 const LARGE_OBJECT_BYTES = `select pg_relation_size('pg_largeobject') where exists (select from pg_largeobject_metadata)`;
 const UNDEFINED_FUNCTION = '42883';
 
-export async function tablesAt(source: SqlConnection): Promise<Table[]> {
+export async function tablesAt(source: SqlConnection): Promise<SourceTable[]> {
   return (await source.query(TABLES)).map(([json = '']) => JSON.parse(json));
 }
 
-export async function followable(source: SqlConnection, tables: readonly Table[]): Promise<Table[]> {
-  const result: Table[] = [];
+export async function followable(
+  source: SqlConnection,
+  tables: readonly SourceTable[],
+): Promise<SourceTable[]> {
+  const result: SourceTable[] = [];
   for (const table of tables)
     if (table.identity === 'key' || (table.identity === 'row' && (await hasEquality(source, table))))
       result.push(table);
@@ -63,7 +66,7 @@ export async function followable(source: SqlConnection, tables: readonly Table[]
 }
 
 /** A subscription cannot find a row by a value of `json` or `point`. */
-async function hasEquality(source: SqlConnection, { name }: Table): Promise<boolean> {
+async function hasEquality(source: SqlConnection, { name }: SourceTable): Promise<boolean> {
   try {
     await source.query(`explain select distinct * from only ${name}`);
     return true;
@@ -74,7 +77,7 @@ async function hasEquality(source: SqlConnection, { name }: Table): Promise<bool
 }
 
 /** Names what `--finish` copies while nobody can write. Returns the problem if that is too much. */
-export async function weighPause(sides: Sides, tables: readonly Table[]): Promise<string | undefined> {
+export async function weighPause(sides: Sides, tables: readonly SourceTable[]): Promise<string | undefined> {
   const objectBytes = await sides.source.value(LARGE_OBJECT_BYTES);
   const parts = [
     ...tables,
