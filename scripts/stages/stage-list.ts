@@ -92,7 +92,9 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
         ),
         // `--short` would skip most tests of these suites.
         ...suites
-          .filter(({ name }) => /^postgres-(checks|rewind|transfer|undo|restored-subscriptions)$/.test(name))
+          .filter(({ name }) =>
+            /^postgres-(checks|promotion|rewind|transfer|undo|restored-subscriptions)$/.test(name),
+          )
           .map((suite) => suiteStep(suite, TARGETS[protocolOf(suite.name)])),
       ],
     },
