@@ -145,7 +145,9 @@ describe('PostgreSQL with a database that has a past', { skip, timeout: SUITE_TI
         assert not (select rolsuper from pg_roles where rolname = current_user);
         if current_setting('application_name') = 'synod_member' then perform pg_sleep(600); end if;
         return $1; end $$;
-      alter table slow owner to owner; create index on slow (dawdle(id))`);
+      alter table slow owner to owner; create index on slow (dawdle(id));
+      create table calm as select generate_series(1, 5000) id`);
+    await sql('vacuum freeze calm');
     for (const standby of cluster.others(first)) await restartpoint(standby);
     // So this primary's autovacuum does not get to these dead rows first.
     const session = await connect(cluster.url);
@@ -188,6 +190,7 @@ describe('PostgreSQL with a database that has a past', { skip, timeout: SUITE_TI
     await cluster.settled();
     await restartpoint(first);
     // All members still lack the dictionary.
+    assert.equal(await sql("select analyze_count from pg_stat_user_tables where relname = 'calm'"), '0');
     await eventually('a hand-over', () => handOver(first));
     assert.equal(await sql(CHANGES), CHANGED);
   });

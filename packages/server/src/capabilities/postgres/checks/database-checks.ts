@@ -117,6 +117,7 @@ export class DatabaseChecks {
     const { archive, disk, log } = this.parts;
     const mayWrite = (): boolean =>
       archive.state.phase === 'serving' &&
+      performance.now() - server.refusedEndAtMs > RECOUNT.refusedEndMs &&
       disk.shortage(GROUP_NAME) === undefined &&
       (this.stint?.seen?.transactionIdAge ?? 0) < RECOUNT.idAgeMax;
     const recount = role === 'primary' ? new Recount(server, { log, mayWrite }) : undefined;

@@ -34,6 +34,8 @@ export const RECOUNT = {
   restMsMax: 60_000,
   /** How often the member looks whether a long statement is in a client's way. */
   yieldMs: 100,
+  /** An owner cannot end the recount's session. After such an attempt the work pauses this long, so that the next attempt works. */
+  refusedEndMs: 60_000,
   /** Every database has some sixty small catalogues, which cannot waste much. */
   catalogueBytesMin: 2 ** 20,
   /** Near the wraparound stop, every transaction id costs a warning or an error. */

@@ -40,6 +40,8 @@ type Visit = { readonly visited: Visited; readonly key?: string };
 const PASSING = /^(08|25|3[DF]|40|53|57|55P03|42704)/;
 /** A login's errors that do. PostgreSQL gives a missing locale the code of an internal error. */
 const BROKEN = /^(22023|58|XX)/;
+/** After the login, concurrent DDL can cause this error too. */
+const INTERNAL_ERROR = 'XX000';
 
 export class NeedTrials {
   /** Replaced after each change. */
@@ -123,16 +125,22 @@ export class NeedTrials {
   private async make(server: ServerProcess, { visited, key }: Visit): Promise<boolean> {
     const { database } = visited;
     const startMs = performance.now();
+    let isOpen = false;
     visited.listedAtMs = startMs;
     try {
       await visit(server, database, async (connection) => {
+        isOpen = true;
         visited.needs = await listNeeds(connection, database, this.state());
         for (const need of visited.needs) if (need.trial === undefined) this.trialOf(need.key).complaint = '';
         const trial = visited.needs.find((need) => need.key === key)?.trial;
         if (key !== undefined && trial !== undefined) await tryNeed(connection, trial, this.trialOf(key));
       });
     } catch (error) {
-      if (error instanceof SqlFailure && BROKEN.test(error.code)) {
+      if (
+        error instanceof SqlFailure &&
+        BROKEN.test(error.code) &&
+        !(isOpen && error.code === INTERNAL_ERROR)
+      ) {
         const need = needsOfLogin(database)[/locale|collator/.test(error.message) ? 'locale' : 'files'];
         visited.needs = [need];
         this.trialOf(need.key).complaint = error.message;

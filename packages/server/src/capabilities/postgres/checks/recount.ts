@@ -38,6 +38,16 @@ const tasksSince = (since: string): string => `select c.oid,
     and case when c.oid < 16384 then pg_relation_size(c.oid) >= ${RECOUNT.catalogueBytesMin} else true end
   order by random()`;
 
+/**
+ * Whether a tenth of the table's pages have changed since a vacuum. In other tables the lost counts are below autovacuum's thresholds,
+ * and ANALYZE would only write hint bits into the WAL. The visibility map has two bits for each page, after a header of 24 bytes.
+ */
+const hasChanged = (table: string): string => `select pages - visible > pages / 10
+  from (select pg_relation_size(${table}) / 8192 as pages) size, (
+    select coalesce(sum(bit_count(('x' || encode(bits, 'hex'))::varbit & ('x' || repeat('55', length(bits)))::varbit)), 0) as visible
+    from generate_series(0, pg_relation_size(${table}, 'vm') / 8192 - 1) page,
+      pg_read_binary_file(pg_relation_filepath(${table}) || '_vm', page * 8192 + 24, 8192 - 24, true) bits) map`;
+
 /** DROP DATABASE and CREATE DATABASE lock the database, and then wait for its sessions without a lock. */
 const isInTheWay = (processId: string, database: string): string => `select exists (select from pg_locks
   where case when granted then locktype = 'object' and classid = 'pg_database'::regclass and objid = ${database}
@@ -74,11 +84,9 @@ export class Recount {
 
   /** Works for one session, if one is due. */
   async step(databases: readonly ListedDatabase[]): Promise<void> {
-    this.open ??= databases
-      .map((database) => ({ database, tasks: [], listings: 0, dueAtMs: Math.random() }))
-      .sort((one, other) => one.dueAtMs - other.dueAtMs);
+    if (performance.now() < this.restsUntilMs || !this.mayWrite()) return;
+    this.open ??= await this.begin(databases);
     const startMs = performance.now();
-    if (startMs < this.restsUntilMs || !this.mayWrite()) return;
     const progress = this.open.find(({ dueAtMs }) => dueAtMs < startMs);
     if (progress === undefined) return;
     const database = databases.find(({ oid }) => oid === progress.database.oid);
@@ -98,6 +106,19 @@ export class Recount {
       performance.now() + Math.min(RECOUNT.restMsMax, RECOUNT.restFactor * (performance.now() - startMs));
   }
 
+  /** The checkpoint brings the files of the visibility maps up to date. */
+  private async begin(databases: readonly ListedDatabase[]): Promise<Progress[]> {
+    await visit(
+      this.server,
+      { startupName: MEMBER_NAME },
+      (connection) => connection.query('checkpoint'),
+      THROTTLED,
+    );
+    return databases
+      .map((database) => ({ database, tasks: [], listings: 0, dueAtMs: Math.random() }))
+      .sort((one, other) => one.dueAtMs - other.dueAtMs);
+  }
+
   /** Resolves to whether the database is done. */
   private async work(connection: SqlConnection, progress: Progress): Promise<boolean> {
     const endMs = performance.now() + RECOUNT.sessionMs;
@@ -112,9 +133,8 @@ export class Recount {
     do {
       const [oid = '', statement = '', name] = progress.tasks.pop() ?? [];
       try {
-        // The planner would take an analyzed empty table to stay empty.
-        if (Number(await connection.value(`select pg_relation_size(${oid})`)) === 0)
-          progress.tables?.delete(oid);
+        // This also spares an empty table. Once analyzed, the planner would take it to stay empty.
+        if ((await connection.value(hasChanged(oid))) !== 't') progress.tables?.delete(oid);
         else
           await this.giveWay(
             connection,

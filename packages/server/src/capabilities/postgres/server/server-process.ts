@@ -76,6 +76,7 @@ export const MEMBER_SESSION = {
 export const BEYOND_MAX_CONNECTIONS = { replication: 'database' };
 
 export const PROMOTION_FILE = 'data/promote';
+const REFUSED_END = /ERROR: +(must be a superuser|permission denied) to terminate/;
 
 export class ServerProcess {
   readonly directory: ServerDirectory;
@@ -99,6 +100,8 @@ export class ServerProcess {
   takesConnections = false;
   /** When its recovery reached a state from which it can be promoted. */
   consistentAtMs: number | undefined;
+  /** When a client was last not allowed to end a session, as `DROP DATABASE … WITH (FORCE)` does. */
+  refusedEndAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(directory: ServerDirectory, { parameters, capacitiesMin = {}, printed }: ServerRunOptions) {
     this.directory = directory;
@@ -137,6 +140,7 @@ export class ServerProcess {
         this.lastComplaint = `: ${complaint}`;
       this.takesConnections ||= line.includes('ready to accept');
       if (line.includes('consistent recovery state reached')) this.consistentAtMs ??= performance.now();
+      if (REFUSED_END.test(line)) this.refusedEndAtMs = performance.now();
       this.log.print(line);
     });
     this.child.once('exit', () => this.log.flush()).once('close', () => this.log.flush());
