@@ -20,13 +20,15 @@ import {
 const [OLD = '', NEW] = POSTGRES_BIN.split(delimiter);
 const SHOP = `it's a "shöp"`;
 const ROLES = `
-  set password_encryption = 'scram-sha-256'; create role "app ""one""; --" login password 'secret' connection limit 50;
+  set password_encryption = 'scram-sha-256'; create role "app ""one""; --" login password 'secret' connection limit 50
+    valid until '2099-01-02 00:00Z';
   alter role "app ""one""; --" set search_path = "Odd one", public;
   create role readers; grant readers, postgres to "app ""one""; --";
   set password_encryption = md5; create role ancient login password 'x';
   create role synod_member nologin; alter role postgres set work_mem = '7MB'`;
 const SCHEMA = `
   alter database ${identifier(SHOP)} set datestyle = 'German';
+  alter database ${identifier(SHOP)} set timezone = 'Asia/Kolkata';
   alter database ${identifier(SHOP)} set statement_timeout = '1h';
   alter role readers in database ${identifier(SHOP)} set work_mem = '9MB';
   revoke temporary on database ${identifier(SHOP)} from public;
@@ -53,10 +55,13 @@ const SCHEMA = `
   insert into keyless values (1); insert into late values (1); insert into whole values (1); insert into unequal values ('{}');
   insert into computed values (1); insert into parts values (1), (20); insert into parent values (1); insert into child values (2, 3, 4);
   insert into cache values (1); insert into secrets values (1); select lo_from_bytea(4711, 'large'); create sequence unused start 7;
+  alter table parent add check (n > 5) not valid; comment on constraint parent_n_check on parent is 'it''s new';
+  create domain small as int; create table sizes (n small primary key); insert into sizes values (9);
+  alter domain small add check (value < 5) not valid;
   create materialized view totals as select sum(n) from keyless; create materialized view doubled as select sum * 2 as n from totals;
   create event trigger ddl on ddl_command_end execute function ddl()`;
 const CHANGES = `insert into orders (note) values ('b'); update keyless set n = 2; update late set n = 2; update whole set n = 2;
-  update unequal set doc = '[]'; update computed set n = 2; update parts set n = 30 where n = 1; update parent set later = 9;
+  update unequal set doc = '[]'; update computed set n = 2; update parts set n = 30 where n = 1; update parent set later = 9, n = n + 5;
   update secrets set n = 2; select lo_put(4711, 0, 'L')`;
 const CONTENTS = `set timezone = 'UTC';
   ${[
@@ -80,6 +85,8 @@ const CONTENTS = `set timezone = 'UTC';
   select datdba::regrole, has_database_privilege('ancient', oid, 'temporary'), datcollate from pg_database where datname = current_database();
   select setrole::regrole, array_remove(setconfig, 'default_transaction_read_only=on') from pg_db_role_setting
     where setrole <> 'postgres'::regrole order by setrole::regrole::text;
+  select extract(epoch from rolvaliduntil) from pg_roles where rolvaliduntil is not null;
+  select conname, conislocal, obj_description(oid, 'pg_constraint') from pg_constraint where not convalidated order by 1, 2;
   select tgname, tgenabled from pg_trigger where tgname = 'audit'`;
 const TRACES = `select slot_name from pg_replication_slots union all select pubname from pg_publication
   union all select nspname from pg_namespace where nspname = 'synod_import'`;

@@ -132,7 +132,9 @@ async function roleNotes(sides: Sides): Promise<string[]> {
   const kept =
     common.length === 0
       ? []
-      : [`The cluster's own roles keep their passwords and rights: ${namesText(common)}.`];
+      : [
+          `The cluster has these roles already, and they keep their passwords and rights: ${namesText(common)}.`,
+        ];
   if ((await source.value(READS_PASSWORDS)) !== 't')
     return [
       ...kept,

@@ -77,7 +77,13 @@ export class ClientPrograms {
 
   private start(name: ProgramName, url: DatabaseUrl, words: readonly string[]) {
     const inherited = Object.entries(process.env).filter(([key]) => !(url.isForeign && key.startsWith('PG')));
-    const own = { PGAPPNAME: 'synod_import', PGCLIENTENCODING: this.encoding };
+    // pg_dumpall prints the end of a role's password as the source's defaults say, and the cluster would misread it.
+    const own = {
+      PGAPPNAME: 'synod_import',
+      PGCLIENTENCODING: this.encoding,
+      PGDATESTYLE: 'ISO',
+      PGTZ: 'UTC',
+    };
     const child = spawn(join(this.directory, name), ['--no-password', ...words], {
       env: { ...Object.fromEntries(inherited), ...variablesOf(url), ...own },
       signal: this.sides.signal,

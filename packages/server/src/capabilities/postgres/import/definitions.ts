@@ -28,6 +28,12 @@ const HEADING = /^-- Name: (.*); Type: (.*); Schema: (.*); Owner: .*$/gm;
 const REPLICA_TRIGGERS = `select format('alter table only %s disable trigger %I', tgrelid::regclass, tgname),
     format('alter table only %s enable %s trigger %I', tgrelid::regclass, case tgenabled when 'A' then 'always' else 'replica' end, tgname)
   from pg_trigger join pg_class c on c.oid = tgrelid where tgenabled in ('A', 'R') and relkind = 'r'`;
+/** Old rows may violate them. A parent's constraint is dropped first, and added last. */
+const UNVALIDATED_CHECKS = `select format('alter %s drop constraint if exists %I', owner, conname),
+    format('alter %s add constraint %I %s; comment on constraint %2$I on %4$s is %5$L',
+      owner, conname, pg_get_constraintdef(oid), regexp_replace(owner, '^table ', ''), obj_description(oid, 'pg_constraint'))
+  from pg_constraint, lateral (select case when conrelid = 0 then 'domain ' || contypid::regtype else 'table ' || conrelid::regclass end) o (owner)
+  where contype in ('c', 'n') and not convalidated and conislocal order by coninhcount`;
 
 /** Creates the roles that the cluster lacks, in one transaction. Those that it has stay as they are. */
 export async function copyRoles(sides: Sides, programs: ClientPrograms): Promise<void> {
@@ -90,14 +96,14 @@ export async function createCopy(sides: Sides, programs: ClientPrograms): Promis
     );
   });
   const copy = await sides.enterCopy();
-  const triggers = await copy.query(REPLICA_TRIGGERS);
-  await copy.query(triggers.map(([off]) => off).join(';'));
+  const obstacles = [...(await copy.query(REPLICA_TRIGGERS)), ...(await copy.query(UNVALIDATED_CHECKS))];
+  await copy.query(obstacles.map(([off]) => off).join(';'));
   await writeState(copy, {
     id: sides.begun.id,
     source: sides.sourceAddress,
     toolsMajor: programs.major,
     objects: Object.fromEntries(objectsOf(script)),
-    triggers: triggers.map(([, on = '']) => on),
+    postponed: obstacles.map(([, on = '']) => on).reverse(),
   });
   return copy;
 }

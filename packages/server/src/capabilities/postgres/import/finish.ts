@@ -52,7 +52,7 @@ export async function openCopy(sides: Sides, copy: SqlConnection): Promise<void>
   const { cluster, copyUrl, database } = sides;
   await dropSubscription(copy);
   const state = await stateAt<CopyState>(copy);
-  if (state !== undefined) await copy.query([...state.triggers, 'drop schema synod_import'].join(';'));
+  if (state !== undefined) await copy.query([...state.postponed, 'drop schema synod_import'].join(';'));
   copy.close();
   await cluster.query(
     'select pg_terminate_backend(pid) from pg_stat_activity where datname = $1',

@@ -44,7 +44,7 @@ export async function importDatabase(source: string, options: Options): Promise<
       await (options.cancel ? cancel(sides) : advance(sides, options, mayBegin));
       return EXIT_OK;
     } catch (error) {
-      const hasLostCluster = !isInterrupted && !options.cancel && (await isClusterLost(sides));
+      const hasLostCluster = !isInterrupted && !options.cancel && (await sides.hasLostCluster());
       sides.close();
       if (sides.hasFenced) await endPause(plan);
       if (isInterrupted) break;
@@ -164,16 +164,6 @@ async function endPause(plan: ImportPlan): Promise<void> {
   } finally {
     sides.close();
   }
-}
-
-async function isClusterLost({ cluster }: Sides): Promise<boolean> {
-  return (
-    cluster !== undefined &&
-    (await cluster.query('select').then(
-      () => false,
-      () => true,
-    ))
-  );
 }
 
 /** If it does not, the next attempt reports that. */

@@ -41,8 +41,8 @@ export interface CopyState {
   readonly toolsMajor: number;
   /** A digest for each object of the source's schema. */
   readonly objects: Readonly<Record<string, string>>;
-  /** The statements that turn the user's triggers on again. */
-  readonly triggers: readonly string[];
+  /** The statements that bring back the triggers and constraints that are in a subscription's way. */
+  readonly postponed: readonly string[];
 }
 
 /** Both sides print values alike, and no default of a role or a database gets in the way. */
@@ -67,6 +67,7 @@ const SETTINGS = {
 const SET_ALL = `select set_config(name, value, false)
   from json_each_text(${literal(JSON.stringify(SETTINGS))}) join pg_settings on lower(name) = key`;
 const STATE = "select obj_description(oid, 'pg_namespace') from pg_namespace where nspname = 'synod_import'";
+const SERVER_START = 'select extract(epoch from pg_postmaster_start_time())';
 const KEEP_ALIVE_MS = 10_000;
 /** "synod" in ASCII. */
 const LOCK_KEY = 0x73796e6f64;
@@ -80,6 +81,8 @@ export class Sides {
   state: SourceState | undefined;
   /** This attempt has begun to stop the source's writes. */
   hasFenced = false;
+  /** When the server behind `cluster` has started. */
+  private serverStart = '';
   private readonly closing = new AbortController();
   private readonly progress = new ProgressLine({ quiet: false });
 
@@ -134,6 +137,13 @@ export class Sides {
     this.cluster = await this.connect(this.plan.clusterUrl);
     if ((await this.cluster.value('show is_superuser')) !== 'on')
       throw new Error('an import needs a superuser of the cluster. Name one in --url');
+    this.serverStart = await this.cluster.value(SERVER_START);
+  }
+
+  /** Whether the cluster's primary has changed or restarted. An idle session outlasts a hand-over, but a busy one may not. */
+  async hasLostCluster(): Promise<boolean> {
+    if (this.serverStart === '') return false;
+    return (await this.cluster.value(SERVER_START).catch(() => 'lost')) !== this.serverStart;
   }
 
   /** Undefined: the cluster has no copy. */
