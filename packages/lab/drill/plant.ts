@@ -53,9 +53,12 @@ export const DRILL_BUGS = {
   // PG17. The first primary of a restored database starts its workers at once.
   'restore-runs-subscriptions': {
     drill: 'copy',
-    file: 'roles/after-restore.ts',
-    find: 'standby.promote(reign, withoutWorkers(parts.settings.parameters));',
-    replacement: 'standby.promote(reign); await new Promise((resolve) => setTimeout(resolve, 1_000));',
+    file: 'roles/standby.ts',
+    find: 'this.unsettledProblem = await settle(',
+    replacement: `this.isUnsettled = false;
+      await this.restartAsPrimary('withWorkers', () => {});
+      await new Promise((resolve) => setTimeout(resolve, 1_000));
+      $&`,
   },
   // An import only makes its source read-only by default, which a client can override.
   'import-without-triggers': {
