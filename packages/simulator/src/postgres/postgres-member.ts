@@ -145,23 +145,27 @@ export class SupervisedLife {
       : undefined;
   }
 
+  /** A job that a pause has held back must not run if one before it has ended the life. */
+  private readonly later = (delayMs: number, job: () => void): void =>
+    this.member.later(delayMs, () => this.member.life === this.life && job());
+
   private readonly pass = (): Promise<void> =>
     new Promise((resolve) => {
       const { member, around } = this;
       const milliseconds = around.random.skewed(1, STEP_MS_MAX);
-      member.later(around.random.next() * milliseconds, () => around.mayStrike(member));
-      member.later(milliseconds, resolve);
+      this.later(around.random.next() * milliseconds, () => around.mayStrike(member));
+      this.later(milliseconds, resolve);
     });
 
   private openPorts(): RolePorts {
-    const { member, life, around } = this;
+    const { member, life, around, later } = this;
     const { replica } = life;
     const note = (message: string): void => member.note(`(PostgreSQL) ${message}`);
     const clock: RolePorts['clock'] = {
       nowMs: () => member.clock.nowMs(),
       after(delayMs, job) {
         let isDue = true;
-        member.later(member.clock.trueSpanMs(delayMs), () => isDue && job());
+        later(member.clock.trueSpanMs(delayMs), () => isDue && job());
         return () => {
           isDue = false;
         };
