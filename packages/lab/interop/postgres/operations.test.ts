@@ -291,6 +291,34 @@ test('a nearly full disk makes the database read-only, and a full one loses noth
   await bank.verify();
 });
 
+test('autovacuum and subscriptions rest while the disk is nearly full', {
+  skip: skipLong || (!isRoot && 'needs root'),
+}, async (context) => {
+  const [cluster, disk] = await mounted(
+    context,
+    (place) => execute('mount', ['-t', 'tmpfs', '-o', 'size=600m', 'tmpfs', place]),
+    1,
+  );
+  cluster.members[0]!.addFlags('--postgres-settings=wal_level=logical');
+  const { port } = await cluster.start();
+  const sql = (text: string) => valueAt(cluster.url, text);
+  const workers = `select count(*) from pg_stat_activity
+    where backend_type ~ '^(autovacuum launcher|logical replication.*worker)$'`;
+  await sql("create publication feed; create role reader superuser login password 'pw'");
+  await sql("select pg_create_logical_replication_slot('feed', 'pgoutput')");
+  await sql(`create subscription feed connection 'postgres://reader:pw@127.0.0.1:${port}/postgres' publication feed
+    with (create_slot = false, disable_on_error = true, synchronous_commit = on)`);
+  await eventually('both run', async () => (await sql(workers)) === '2');
+  const { bavail, bsize } = statfsSync(disk);
+  writeFileSync(join(disk, 'filler'), Buffer.alloc(bavail * bsize - 60 * MIB));
+  await eventually('both rest', async () => (await sql(workers)) === '0');
+  // PostgreSQL would start the subscription again after 5 s.
+  for (const endMs = performance.now() + 7_000; performance.now() < endMs; )
+    assert.equal(await sql(workers), '0');
+  rmSync(join(disk, 'filler'));
+  await eventually('both run again', async () => (await sql(workers)) === '2');
+});
+
 const hasLoopDevices =
   isRoot && spawnSync('losetup', ['--find']).status === 0 && spawnSync('mkfs.ext4', ['-V']).status === 0;
 

@@ -91,7 +91,7 @@ test('a statement without a transaction id counts as a writer from its first wri
 test('WAL that keeps growing without a known writer counts against all statements that work', () => {
   const writers = new WalWriters();
   const idsAt = (lsn: string, nowMs: number) => {
-    writers.see(sample(lsn, { busy: ':', asleep: 'Timeout:PgSleep' }), nowMs);
+    writers.see(sample(lsn, { busy: ':', vacuum: 'Timeout:VacuumDelay', asleep: 'Timeout:PgSleep' }), nowMs);
     return writers.ids;
   };
   idsAt('0/0', 0);
@@ -99,7 +99,7 @@ test('WAL that keeps growing without a known writer counts against all statement
   writers.knownOnesRun();
   assert.deepEqual(idsAt('2/0', 2 * PACING.hiddenMs), []);
   assert.deepEqual(idsAt('2/0', 4 * PACING.hiddenMs), []);
-  assert.deepEqual(idsAt('3/0', 4 * PACING.hiddenMs), ['busy']);
+  assert.deepEqual(idsAt('3/0', 4 * PACING.hiddenMs), ['busy', 'vacuum']);
 });
 
 test('a paused process is in the way if it shows a lock, and all are if another one stays blocked', () => {

@@ -16,7 +16,8 @@ const PROGRESS = `select subenabled,
     (select count(*) from pg_subscription_rel where srsubid = s.oid and srsubstate = 'r'),
     (select count(*) from pg_subscription_rel where srsubid = s.oid),
     (select apply_error_count + sync_error_count from pg_stat_subscription_stats where subid = s.oid),
-    (select coalesce(sum(bytes_processed), 0) from pg_stat_progress_copy where datid = subdbid)
+    (select coalesce(sum(bytes_processed), 0) from pg_stat_progress_copy where datid = subdbid),
+    exists (select from pg_stat_subscription where subid = s.oid and pid is not null)
   from ${SUBSCRIPTION}`;
 /** PostgreSQL 12 has no `wal_status`. */
 const LAG = `select pg_current_wal_lsn() - confirmed_flush_lsn from pg_replication_slots s
@@ -69,7 +70,7 @@ export async function subscribe(sides: Sides, copy: SqlConnection): Promise<void
 export async function catchUp(sides: Sides, copy: SqlConnection): Promise<number> {
   let knownFailures: number | undefined;
   const hasCaughtUp = async () => {
-    const [[isEnabled, ready, all, failures, copiedBytes] = []] = await copy.query(PROGRESS);
+    const [[isEnabled, ready, all, failures, copiedBytes, isRunning] = []] = await copy.query(PROGRESS);
     if (isEnabled !== 't') throw new Error('the subscription is turned off or gone. Run the command again');
     const lag = await sides.source.value(LAG, nameOf(sides));
     if (lag === '')
@@ -85,7 +86,9 @@ export async function catchUp(sides: Sides, copy: SqlConnection): Promise<number
       ready === all
         ? ''
         : `${ready} of ${all} tables are copied, and ${bytesText(Number(copiedBytes))} of the next. `;
-    sides.show(`${copying}The lag is ${bytesText(Number(lag))}.`);
+    const resting =
+      isRunning === 't' ? '' : ' The subscription is not running. If that lasts, see "synod health".';
+    sides.show(`${copying}The lag is ${bytesText(Number(lag))}.${resting}`);
     return ready === all && (await arrives(sides, CAUGHT_UP_MS));
   };
   await pollUntil(hasCaughtUp, { everyMs: PROGRESS_MS });

@@ -18,7 +18,8 @@ export const SAMPLE = `select (select pg_current_wal_insert_lsn()), pid, query_s
 const WRITES_WAL = /^IO:WAL(Init)?(Write|Sync)$/i;
 /** Locks that are meant for microseconds. */
 const WAITS_FOR_SHORT_LOCK = /^(LWLock:|Lock:extend$|IPC:BufferIO$|Timeout:SpinDelay$)/i;
-const WORKS = /^(:$|IO:|LWLock:)/;
+/** A throttled vacuum spends most of its time in its pauses. */
+const WORKS = /^(:$|IO:|LWLock:|Timeout:VacuumDelay$)/;
 
 interface SampledProcess {
   readonly id: string;

@@ -16,15 +16,24 @@ import { AMPLE_BYTES } from '../../../base/disk/limits.ts';
 import type { AnswerGate } from '../replication/gate.ts';
 import type { Rewrites } from '../replication/gated-stream.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
+import type { ServerParameters } from '../settings/settings.ts';
 import { GROUP_NAME } from '../settings/settings.ts';
 import { SQL_STATE, SqlFailure } from '../wire/messages.ts';
 import { beginRewriter, errorRewriter } from '../wire/rewriters.ts';
 import type { DiskKeeper } from './disk-keeper.ts';
 import type { RoleParts } from './role-parts.ts';
 
-const READ_ONLY = 'default_transaction_read_only';
-const CANCEL_WRITERS =
-  "select pg_cancel_backend(pid) from pg_stat_activity where backend_type in ('client backend', 'pg_cron') and backend_xid is not null";
+/** Autovacuum and subscriptions ignore a read-only default. After a load, a vacuum writes every page to the WAL again. */
+const BRAKED = { default_transaction_read_only: 'on', autovacuum: 'off', wal_retrieve_retry_interval: '24d' };
+const UNBRAKED = {
+  default_transaction_read_only: 'off',
+  autovacuum: 'on',
+  wal_retrieve_retry_interval: '5s',
+};
+/** A cancel would count as an error of a subscription, which `disable_on_error` would then turn off. */
+const CANCEL_WRITERS = `select case when backend_type ~ '^logical' then pg_terminate_backend(pid) else pg_cancel_backend(pid) end
+  from pg_stat_activity where backend_type ~ '^(autovacuum|logical replication.*) worker$'
+    or backend_type in ('client backend', 'pg_cron') and backend_xid is not null`;
 const HOW_TO_DELETE =
   'To drop or truncate a table now, run SET TRANSACTION READ WRITE first in its transaction.';
 
@@ -97,7 +106,7 @@ export class WriteBrake {
     const wasShort = this.cancelledLsn !== undefined;
     try {
       if ((shortage !== undefined) !== wasShort)
-        server.reload({ [READ_ONLY]: wasShort ? (settings.parameters[READ_ONLY] ?? 'off') : 'on' });
+        server.reload(wasShort ? unbraked(settings.parameters) : BRAKED);
     } catch (error) {
       this.parts.log.debug(`PostgreSQL's settings cannot be written yet: ${(error as Error).message}`);
       return;
@@ -133,4 +142,10 @@ export class WriteBrake {
         this.isCancelling = false;
       });
   }
+}
+
+function unbraked(parameters: ServerParameters): ServerParameters {
+  return Object.fromEntries(
+    Object.entries(UNBRAKED).map(([name, usual]) => [name, parameters[name] ?? usual]),
+  );
 }
