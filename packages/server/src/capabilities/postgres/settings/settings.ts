@@ -51,7 +51,8 @@ export const CAPACITIES: Readonly<Record<string, number>> = {
   max_connections: 100,
   max_locks_per_transaction: 128,
   max_prepared_transactions: 0,
-  max_wal_senders: 10,
+  // PostgreSQL's ten, and four for the member's checks of the databases.
+  max_wal_senders: 14,
   max_worker_processes: 8,
 };
 
