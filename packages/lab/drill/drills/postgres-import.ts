@@ -23,7 +23,7 @@ const [OLD = '', NEW = ''] = process.env['SYNOD_POSTGRES_BIN']?.split(delimiter)
 const MEGABYTES_PER_SCALE = 15;
 const PAUSE_MS_MAX = 10_000;
 /** With the writer's, below the one transaction per round that a subscription applies over the drill's links. */
-const PGBENCH_RATE = 10;
+const PGBENCH_RATE = 50;
 const WRITER_PAUSE_MS = 200;
 const PATIENCE = { withinMs: 1_800_000, everyMs: 100 };
 /** Not the import's own digest. */

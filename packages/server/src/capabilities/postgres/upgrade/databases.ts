@@ -1,4 +1,5 @@
 /** What an upgrade asks the databases before `pg_upgrade`, and mends in them afterwards. */
+import { listDatabases } from '../checks/databases.ts';
 import type { DatabaseSurvey } from '../roles/upgrade-terms.ts';
 import type { PostgresPrograms } from '../server/programs.ts';
 import type { ServerProcess } from '../server/server-process.ts';
@@ -80,14 +81,8 @@ async function inEachDatabase(
   server: ServerProcess,
   work: (connection: SqlConnection) => Promise<string[][]>,
 ): Promise<string[]> {
-  const names = await server.withConnection((connection) =>
-    // The limit -2 marks a database whose DROP was interrupted. pg_upgrade reports it.
-    connection.query('select datname from pg_database where datallowconn and datconnlimit <> -2'),
-  );
   const values: string[] = [];
-  for (const name of names.flat())
-    values.push(
-      ...(await server.withConnection(work, { database: Buffer.from(name).toString('latin1') })).flat(),
-    );
+  for (const { startupName } of await server.withConnection(listDatabases))
+    values.push(...(await server.withConnection(work, { database: startupName })).flat());
   return values;
 }
