@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '@synod/network/test/free-ports.ts';
+import { Relay } from '@synod/network/test/relay.ts';
 import { type Access, type Addresses, everythingOn, SERVED } from '../harness/everything-on.ts';
 import { MemberProcess } from '../harness/member-process.ts';
 import { ROOT } from '../harness/paths.ts';
@@ -12,6 +13,7 @@ import { SlowLink } from './slow-link.ts';
 import { installSystemd, Unit } from './systemd.ts';
 
 export interface MachinePlan {
+  readonly isOneSite?: true | undefined;
   readonly consensus: string;
   /** The files for `synod start`. Undefined: the cluster is managed. */
   readonly access: Access | undefined;
@@ -39,7 +41,7 @@ export class Machine {
   /** Managed members have the same ports, and so different hosts. */
   readonly host: string;
   readonly addresses: Addresses;
-  readonly link = new SlowLink();
+  readonly link: Relay;
   /** As in `synod.env`, by the names of flags. They apply at the next start. */
   readonly settings: Record<string, string>;
   /** The operator has started the member, and has not stopped or removed it. */
@@ -65,6 +67,7 @@ export class Machine {
     this.root = root;
     this.name = name;
     this.plan = plan;
+    this.link = plan.isOneSite ? new Relay() : new SlowLink();
     const isManaged = plan.access === undefined;
     this.host = isManaged ? name.replace('m', '127.0.1.') : '127.0.0.1';
     this.peerPort = isManaged ? MANAGED_PORTS.peer : peerPort!;

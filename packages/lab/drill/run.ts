@@ -17,8 +17,8 @@ try {
   const drill = DRILLS[name] ?? SHORT;
   const release = drill.release === undefined ? ROOT : earlierRelease(drill.release).directory;
   const isManaged = drill.init !== undefined;
-  const { zones, machineCount, pauseMs } = drill;
-  const plan = { directory, consensus, release, say, isManaged, zones, machineCount, pauseMs };
+  const { zones, machineCount, pauseMs, isOneSite } = drill;
+  const plan = { directory, consensus, release, say, isManaged, zones, machineCount, pauseMs, isOneSite };
   const site = await Site.create(plan);
   const operator = new Operator(site);
   // Both releases of an upgrade run the same programs.

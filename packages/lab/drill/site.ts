@@ -14,6 +14,7 @@ export interface SitePlan {
   readonly zones?: readonly string[] | undefined;
   readonly machineCount?: number | undefined;
   readonly pauseMs?: number | undefined;
+  readonly isOneSite?: true | undefined;
   readonly isManaged: boolean;
   say(line: string): void;
 }

@@ -9,6 +9,8 @@ export interface Drill {
   readonly release?: string;
   /** For each founder its zone, or `witness`. Default: three members without zones. */
   readonly zones?: readonly string[];
+  /** The links between members have no delay. Default: those between cities. */
+  readonly isOneSite?: true;
   /** Default: 5. */
   readonly machineCount?: number;
   /** Its protocols run one after the other, because a second cluster would leave it too little of the machine. */

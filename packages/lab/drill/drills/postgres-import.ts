@@ -22,8 +22,8 @@ type Connect = () => Promise<SqlConnection>;
 const [OLD = '', NEW = ''] = process.env['SYNOD_POSTGRES_BIN']?.split(delimiter) ?? [];
 const MEGABYTES_PER_SCALE = 15;
 const PAUSE_MS_MAX = 10_000;
-/** With the writer's, below the one transaction per round that a subscription applies over the drill's links. */
-const PGBENCH_RATE = 50;
+/** A subscription applies one transaction per round, and must also make up for the time of the first copy. */
+const PGBENCH_RATE = 100;
 const WRITER_PAUSE_MS = 200;
 const PATIENCE = { withinMs: 1_800_000, everyMs: 100 };
 /** Not the import's own digest. */
@@ -37,6 +37,7 @@ const CONTENTS = `${['accounts', 'branches', 'tellers', 'history']
 export const POSTGRES_IMPORT: Drill = {
   lacks: NEW === '' ? 'SYNOD_POSTGRES_BIN=OLD:NEW, the programs of two major versions' : undefined,
   runsAlone: true,
+  isOneSite: true,
   pauseMs: 500,
   configure({ machines }) {
     for (const { settings } of machines) settings['postgres-bin'] = NEW;

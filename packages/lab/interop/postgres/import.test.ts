@@ -172,11 +172,17 @@ describe('synod postgres import', {
       /public\.t \(.*--long-pause/s,
     );
     await atSource('postgres', 'drop extension adminpack');
+    const busy = await source.connect('postgres');
+    const writing = busy
+      .query('do $$ begin loop perform txid_current(); commit; end loop; end $$')
+      .catch(() => {});
     await expect(
       0,
       [source.url('postgres'), '--check', '--database=other', '--long-pause'],
-      /checks have passed/,
+      /commits about \d+ transactions a second.*checks have passed/s,
     );
+    await atSource('postgres', "select pg_terminate_backend(pid) from pg_stat_activity where query ~ '^do'");
+    await writing;
     assert.deepEqual([await atSource('postgres', TRACES), await inCluster('postgres', COPIES)], [[], []]);
   });
 

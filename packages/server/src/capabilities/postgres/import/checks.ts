@@ -1,8 +1,9 @@
 /** What an import checks before it changes anything. It reports all problems at once. */
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { SqlFailure } from '../wire/messages.ts';
 import { ClientPrograms } from './client-programs.ts';
 import { databaseStatements, dropDatabase, READS_PASSWORDS } from './definitions.ts';
-import { SLOTS_NEEDED, SOURCE_MAJOR_MIN } from './limits.ts';
+import { PACE, SLOTS_NEEDED, SOURCE_MAJOR_MIN } from './limits.ts';
 import { column, majorAt, type Sides } from './sides.ts';
 import { literal, namesText } from './sql-text.ts';
 import { connectionOf } from './subscription.ts';
@@ -109,7 +110,8 @@ export async function check(sides: Sides): Promise<void> {
       `The cluster has a database ${database} already. Drop it, or choose another name with --database.`,
     );
   problems.push(await tryLocale(sides, programs), await tryPublisher(sides));
-  for (const note of [...(await findings(sides, NOTES)), ...(await roleNotes(sides))]) sides.say(note);
+  const notes = [await findings(sides, NOTES), await roleNotes(sides), await paceNotes(sides)];
+  for (const note of notes.flat()) sides.say(note);
   const found = problems.filter((problem) => problem !== undefined);
   if (found.length > 0) throw new Error(`the import cannot begin.\n${found.join('\n')}`);
   sides.say(`The checks have passed: PostgreSQL ${from} to ${to}, with pg_dump ${programs.major}.`);
@@ -146,6 +148,22 @@ async function roleNotes(sides: Sides): Promise<string[]> {
       `The cluster accepts no MD5 passwords. Set those of ${names} there with ALTER ROLE before --finish.`,
   ];
   return [...kept, ...(await findings(sides, [md5]))];
+}
+
+/** A subscription waits for a quorum at each commit. So the operator learns now, and not after the first copy, if it cannot keep up. */
+async function paceNotes({ source, cluster }: Sides): Promise<string[]> {
+  const nextId = async () => Number(await source.value('select txid_snapshot_xmax(txid_current_snapshot())'));
+  const [firstId, startMs] = [await nextId(), performance.now()];
+  const perSecond = (count: number): number => Math.round((1_000 * count) / (performance.now() - startMs));
+  await cluster.query(`do $$ begin for n in 1..${PACE.commits} loop
+    set local synchronous_commit = on; perform pg_logical_emit_message(true, '', ''); commit; end loop; end $$`);
+  const applied = perSecond(PACE.commits);
+  await sleep(PACE.sampleMs);
+  const written = perSecond((await nextId()) - firstId);
+  if (written < applied) return [];
+  return [
+    `The source's server commits about ${written} transactions a second, and the cluster applies about ${applied}. If most of them are in this database, the copy catches up only while the source is quieter. Plan --finish for such a time.`,
+  ];
 }
 
 /** Only CREATE DATABASE knows whether a locale exists and suits an encoding. */

@@ -4,6 +4,8 @@
 export const SOURCE_MAJOR_MIN = 12;
 /** One for the subscription, and one for each of the two tables that PostgreSQL copies at a time. */
 export const SLOTS_NEEDED = 3;
+/** The checks time this many commits of the cluster, and count those of the source for this long. */
+export const PACE = { commits: 50, sampleMs: 1_000 } as const;
 /** What `--finish` copies while nobody can write, unless the operator accepts more. */
 export const PAUSE_BYTES_MAX = 32 * 2 ** 20;
 /** A smaller table is first compared without a lock, because a second reading costs little. */
