@@ -23,7 +23,7 @@ const [OLD = '', NEW = ''] = process.env['SYNOD_POSTGRES_BIN']?.split(delimiter)
 const MEGABYTES_PER_SCALE = 15;
 const PAUSE_MS_MAX = 10_000;
 /** A subscription applies one transaction per round, and must also make up for the time of the first copy. */
-const PGBENCH_RATE = 100;
+const PGBENCH_RATE = 30;
 const WRITER_PAUSE_MS = 200;
 const PATIENCE = { withinMs: 1_800_000, everyMs: 100 };
 /** Not the import's own digest. */

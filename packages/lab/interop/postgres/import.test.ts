@@ -288,6 +288,35 @@ describe('synod postgres import', {
     );
   });
 
+  test('--fast waits for no quorum, and --finish refuses a copy with a gap', async () => {
+    const url = source.url('busy');
+    const write = (count: number) =>
+      atSource(
+        'busy',
+        `do $$ begin for n in 1..${count} loop set local synchronous_commit = off; insert into t default values; commit; end loop; end $$`,
+      );
+    await atSource('postgres', 'create database busy');
+    await atSource('busy', 'create table t (n serial primary key)');
+    await expect(0, [url]);
+    await write(20_000);
+    await expect(0, [url, '--fast'], /caught up/);
+    const [copy = ''] = await inCluster('postgres', COPIES);
+    // A new primary reviews the subscriptions at once.
+    await cluster.members[0]!.stop();
+    await cluster.start();
+    await expect(0, [url]);
+    assert.deepEqual(
+      await inCluster(copy, 'select subsynccommit from pg_subscription; select count(*) from t'),
+      ['off', '20000'],
+    );
+
+    // This stands for transactions that the source has had confirmed, and a crash has lost.
+    await inCluster(copy, 'delete from t where n > 19990');
+    await write(10);
+    await expect(1, [url, '--finish'], /differs from the source in public.t.*--fast/);
+    await expect(0, [url, '--cancel']);
+  });
+
   test('--cancel cleans the side that answers, and names the other', async () => {
     const url = source.url('brief');
     await atSource('postgres', 'create database brief');

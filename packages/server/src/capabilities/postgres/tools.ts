@@ -84,6 +84,10 @@ function addImport(command: Command): void {
     .option('--cancel', 'drop the copy, and clean up at the source')
     .option('--database <name>', 'its name in the cluster (default: as at the source)')
     .option('--source-for-members <url>', 'the source as the members reach it, with their paths of TLS files')
+    .option(
+      '--fast',
+      'wait for no quorum at each transaction; a crash of the primary may then spoil the copy',
+    )
     .option('--long-pause', 'accept that --finish copies much data while nobody can write')
     .option('--schema-changed', 'with --finish: you have repeated the source’s changes of schema in the copy')
     .addHelpText(

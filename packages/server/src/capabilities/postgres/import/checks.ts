@@ -151,7 +151,8 @@ async function roleNotes(sides: Sides): Promise<string[]> {
 }
 
 /** A subscription waits for a quorum at each commit. So the operator learns now, and not after the first copy, if it cannot keep up. */
-async function paceNotes({ source, cluster }: Sides): Promise<string[]> {
+async function paceNotes({ source, cluster, plan }: Sides): Promise<string[]> {
+  if (plan.isFast) return [];
   const nextId = async () => Number(await source.value('select txid_snapshot_xmax(txid_current_snapshot())'));
   const [firstId, startMs] = [await nextId(), performance.now()];
   const perSecond = (count: number): number => Math.round((1_000 * count) / (performance.now() - startMs));
@@ -162,7 +163,7 @@ async function paceNotes({ source, cluster }: Sides): Promise<string[]> {
   const written = perSecond((await nextId()) - firstId);
   if (written < applied) return [];
   return [
-    `The source's server commits about ${written} transactions a second, and the cluster applies about ${applied}. If most of them are in this database, the copy catches up only while the source is quieter. Plan --finish for such a time.`,
+    `The source's server commits about ${written} transactions a second, and the cluster applies about ${applied}. If most of them are in this database, the copy falls behind. Then pass --fast.`,
   ];
 }
 

@@ -35,16 +35,27 @@ export async function finish(sides: Sides, copy: SqlConnection): Promise<void> {
   await refuseChangedSchema(sides, programs, objects);
   const compared = await prepare(sides, copy, programs);
   await catchUp(sides, copy);
+  await refuseNewPrimary(sides);
 
   sides.say('Stopping the writes at the source.');
   const pausedMs = performance.now();
   await fence(sides);
   await refuseChangedSchema(sides, programs, objects);
   await copyTheRest(sides, copy, programs, compared);
+  await refuseNewPrimary(sides);
   await sides.record({ phase: 'cut' });
   await openCopy(sides, copy);
   sides.say(`Nobody could write for ${((performance.now() - pausedMs) / 1_000).toFixed(1)} s.`);
   await conclude(sides);
+}
+
+/**
+ * With `--fast`, a change of primary may lose rows after their table was compared. The command then reconnects, and compares again.
+ * An answer from the same primary also shows that a quorum has all rows so far.
+ */
+async function refuseNewPrimary(sides: Sides): Promise<void> {
+  if (await sides.hasLostCluster())
+    throw new Error('the cluster’s primary has changed. Run the command again');
 }
 
 /** After the cut. Does the steps that are not done yet. */
@@ -188,6 +199,6 @@ async function refresh(copy: SqlConnection, views: readonly string[]): Promise<v
 function refuseDifferences(names: readonly string[]): void {
   if (names.length > 0)
     throw new Error(
-      `the copy differs from the source in ${namesText(names)}. If somebody has changed the copy, undo that and run the command again. Otherwise pass --cancel, and begin again`,
+      `the copy differs from the source in ${namesText(names)}. If somebody has changed the copy, undo that and run the command again. Otherwise pass --cancel, and begin again. With --fast, a crash of the cluster's primary can cause this`,
     );
 }

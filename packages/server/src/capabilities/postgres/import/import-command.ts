@@ -24,6 +24,7 @@ interface Options extends DatabaseUrlOption {
   readonly sourceForMembers?: string;
   readonly longPause?: boolean;
   readonly schemaChanged?: boolean;
+  readonly fast?: boolean;
 }
 
 const NAME_BYTES_MAX = 63;
@@ -68,11 +69,12 @@ function planOf(source: string, options: Options): ImportPlan {
     throw new Error('the source’s URL must name one host, its primary');
   if (database === '' || Buffer.byteLength(database ?? '') > NAME_BYTES_MAX)
     throw new Error(`--database must have 1 to ${NAME_BYTES_MAX} bytes`);
-  const accepted = {
+  const choices = {
     acceptsLongPause: options.longPause === true,
     acceptsSchema: options.schemaChanged === true,
+    isFast: options.fast === true,
   };
-  return { sourceUrl, publisherUrl, clusterUrl: databaseUrl(options), database, ...accepted };
+  return { sourceUrl, publisherUrl, clusterUrl: databaseUrl(options), database, ...choices };
 }
 
 /** @param mayBegin false once this command has seen the import, which another command may cancel */

@@ -19,6 +19,8 @@ export interface ImportPlan {
   readonly database: string | undefined;
   readonly acceptsLongPause: boolean;
   readonly acceptsSchema: boolean;
+  /** The subscription waits for no quorum. A crash of the primary may then leave a gap, which `--finish` finds. */
+  readonly isFast: boolean;
 }
 
 /** The comment of the source's schema `synod_import`. A table would enter the user's publications of all tables. */

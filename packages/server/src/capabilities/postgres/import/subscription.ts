@@ -63,6 +63,7 @@ export async function subscribe(sides: Sides, copy: SqlConnection): Promise<void
     await sides.record({ subscription: await copy.value(`select oid from ${SUBSCRIPTION}`) });
   } else if (plan.publisherUrl !== plan.sourceUrl)
     await copy.query(`alter subscription synod_import connection ${connectionOf(plan.publisherUrl)}`);
+  if (plan.isFast) await copy.query('alter subscription synod_import set (synchronous_commit = off)');
   await copy.query('alter subscription synod_import enable');
 }
 
