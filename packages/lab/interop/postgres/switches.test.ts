@@ -102,6 +102,8 @@ describe('the tricks of the platform', { skip, timeout: SUITE_TIMEOUT_MS }, () =
         ? 'read'
         : /memory cannot be read: .*/.exec(member.log())?.[0],
     );
+    // The system may forbid the reading.
+    assert.doesNotMatch(outcome, /not where Synod expects/);
     context.diagnostic(outcome);
     await answersWaitForTheLog();
     await eventually('a load is paused', async () => {

@@ -2,7 +2,9 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { endianness } from 'node:os';
+import { RETRY_FIRST_MS } from '@synod/coordination/postgres/limits.ts';
 import { lsnText, PAGE_BYTES, parseLsn } from '@synod/coordination/postgres/log/positions.ts';
+import { sleep } from '@synod/runtime/time/waiting.ts';
 import { BEYOND_MAX_CONNECTIONS, type ServerProcess } from '../server/server-process.ts';
 import { MEMBER_NAME } from '../settings/settings.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
@@ -12,6 +14,8 @@ import { lsnOfPosition, PAGE_LSN_AT, uint64At, type WalMemory } from './wal-look
 const MAJOR_MAX = 19;
 /** `XLogCtlData` begins with a lock, `CurrBytePos` and `PrevBytePos`. */
 const RESERVED_AT = 8;
+/** Another session may switch the WAL's segment during an attempt, as a base copy does. */
+const ATTEMPTS = 3;
 const TAP_SLOT = Buffer.from(`\0${MEMBER_NAME}\0`);
 const LAYOUT = `select wal.off, wal.size, (select setting from pg_settings where name = 'wal_buffers'),
     slots.off, slots.size, (select sum(setting::int) from pg_settings where name ~ '^max_(repack_)?replication_slots$')
@@ -35,7 +39,14 @@ export async function openWalMemory(server: ServerProcess): Promise<WalMemory> {
       throw new Error('PostgreSQL has ended');
     return into;
   };
-  return server.withConnection((connection) => locate(connection, read, address), BEYOND_MAX_CONNECTIONS);
+  return server.withConnection(async (connection) => {
+    for (let left = ATTEMPTS; ; await sleep(RETRY_FIRST_MS))
+      try {
+        return await locate(connection, read, address);
+      } catch (error) {
+        if (--left === 0) throw error;
+      }
+  }, BEYOND_MAX_CONNECTIONS);
 }
 
 /** Finds the structures, and compares them with what SQL says. */
@@ -47,6 +58,8 @@ async function locate(connection: SqlConnection, read: ReadMemory, address: numb
     read(walAt + RESERVED_AT, positions);
     return { next: uint64At(positions, 0), last: uint64At(positions, 8) };
   };
+  // A switch of the segment erases the buffers, so the last record must be a new one.
+  await connection.query("select pg_logical_emit_message(false, '', '')");
   const before = reserved();
   const lsn = parseLsn(await connection.value('select pg_current_wal_insert_lsn()'));
   const agrees = lsnOfPosition(before.next) <= lsn && lsn <= lsnOfPosition(reserved().next);
