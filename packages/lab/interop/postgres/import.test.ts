@@ -1,7 +1,7 @@
 /** `synod postgres import` from a plain PostgreSQL. `SYNOD_POSTGRES_BIN=OLD:NEW` names the source's programs and the cluster's. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { delimiter } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { identifier, literal } from '../../../server/src/capabilities/postgres/import/sql-text.ts';
 import type { SqlConnection } from '../../../server/src/capabilities/postgres/wire/sql-connection.ts';
@@ -14,6 +14,7 @@ import {
   PostgresCluster,
   SUITE_TIMEOUT_MS,
   skip,
+  synodPostgres,
   valueAt,
 } from './cluster.ts';
 
@@ -315,6 +316,32 @@ describe('synod postgres import', {
     await write(10);
     await expect(1, [url, '--finish'], /differs from the source in public.t.*--fast/);
     await expect(0, [url, '--cancel']);
+  });
+
+  test('a copy from a backup is neither resumed nor opened, and its source stays read-only', async (t) => {
+    const url = source.url('moved');
+    await atSource('postgres', 'create database moved');
+    await atSource('moved', 'create table t (n int primary key); create table log as select 1 as n');
+    await expect(0, [url]);
+    const file = join(cluster.base.directory, 'backup');
+    await synodPostgres('backup', file, '--url', cluster.url);
+    const restored = await PostgresCluster.prepare({ memberCount: 1 });
+    t.after(() => restored.destroy());
+    const [member] = restored.members;
+    member!.addFlags(`--postgres-bin=${NEW}`);
+    await synodPostgres('restore', file, '--data-dir', member!.options.dataDir, `--postgres-bin=${NEW}`);
+    await restored.start();
+    const there = [url, '--url', restored.url];
+
+    await expect(1, there, /subscription is turned off.*from a backup/);
+    await expect(0, [url, '--finish']);
+    await expect(1, [...there, '--finish'], /only an earlier state of its copy/);
+    await expect(0, [...there, '--cancel'], /Dropped the copy.*stays read-only/s);
+    await assert.rejects(atSource('moved', 'insert into t values (1)'), { code: '25006' });
+    assert.deepEqual(await inCluster('moved', "table log; select to_regnamespace('synod_import')"), [
+      '1',
+      '',
+    ]);
   });
 
   test('--cancel cleans the side that answers, and names the other', async () => {

@@ -32,7 +32,7 @@ async function dropCopy(sides: Sides): Promise<void> {
     if (state !== undefined && state.id !== sides.state?.id && state.source !== sides.sourceAddress)
       throw new Error(`it belongs to an import from ${state.source}. Name that source to cancel it`);
     // From here on, --finish must not take the copy for complete.
-    if (sides.state?.phase === 'cut') await sides.record({ phase: 'pausing' });
+    if (sides.isComplete(state)) await sides.record({ phase: 'pausing' });
     await dropSubscription(copy);
     copy.close();
   }

@@ -1,4 +1,6 @@
 /** `--finish`: does all that it can while the source takes writes, then makes the cut, and opens the copy. */
+import { randomBytes } from 'node:crypto';
+import { present } from '@synod/coordination/state/present.ts';
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import { SqlFailure } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
@@ -7,7 +9,7 @@ import { compareUnderLoad, differing, digestOf } from './comparison.ts';
 import { copyRoles, refuseChangedSchema, schemaObjects } from './definitions.ts';
 import { fence, howToReopen } from './fence.ts';
 import { CUT_WAIT_MS } from './limits.ts';
-import { type CopyState, column, type Sides, stateAt } from './sides.ts';
+import { type CopyState, column, type Sides, stateAt, writeState } from './sides.ts';
 import { identifier, literal, namesText } from './sql-text.ts';
 import { arrives, catchUp, dropPublication, dropSubscription, SUBSCRIBED_TABLES } from './subscription.ts';
 import { type SourceTable, tablesAt, USER_RELATIONS, weighPause } from './tables.ts';
@@ -29,9 +31,9 @@ const NOT_POPULATED = '55000';
 
 /** Rejects with the source fenced if it fails in the pause. */
 export async function finish(sides: Sides, copy: SqlConnection): Promise<void> {
-  const state = await stateAt<CopyState>(copy);
-  const programs = await ClientPrograms.find(sides, state?.toolsMajor);
-  const objects = sides.plan.acceptsSchema ? await schemaObjects(sides, programs) : (state?.objects ?? {});
+  const state = present(await stateAt<CopyState>(copy), 'a copy that follows has its state');
+  const programs = await ClientPrograms.find(sides, state.toolsMajor);
+  const objects = sides.plan.acceptsSchema ? await schemaObjects(sides, programs) : state.objects;
   await refuseChangedSchema(sides, programs, objects);
   const compared = await prepare(sides, copy, programs);
   await catchUp(sides, copy);
@@ -42,8 +44,10 @@ export async function finish(sides: Sides, copy: SqlConnection): Promise<void> {
   await fence(sides);
   await refuseChangedSchema(sides, programs, objects);
   await copyTheRest(sides, copy, programs, compared);
+  const cut = randomBytes(8).toString('hex');
+  await writeState(copy, { ...state, cut });
   await refuseNewPrimary(sides);
-  await sides.record({ phase: 'cut' });
+  await sides.record({ phase: 'cut', cut });
   await openCopy(sides, copy);
   sides.say(`Nobody could write for ${((performance.now() - pausedMs) / 1_000).toFixed(1)} s.`);
   await conclude(sides);
@@ -61,9 +65,15 @@ async function refuseNewPrimary(sides: Sides): Promise<void> {
 /** After the cut. Does the steps that are not done yet. */
 export async function openCopy(sides: Sides, copy: SqlConnection): Promise<void> {
   const { cluster, copyUrl, database } = sides;
-  await dropSubscription(copy);
   const state = await stateAt<CopyState>(copy);
-  if (state !== undefined) await copy.query([...state.postponed, 'drop schema synod_import'].join(';'));
+  if (!sides.isComplete(state))
+    throw new Error(
+      `the import has finished, but this cluster has only an earlier state of its copy, as from a backup. Restore a later backup. Or pass --cancel to drop this copy, and import the source anew. ${howToReopen(sides)}`,
+    );
+  await dropSubscription(copy);
+  await copy.query(['begin', ...state.postponed].join(';'));
+  await writeState(copy, { ...state, postponed: [] });
+  await copy.query('commit');
   copy.close();
   await cluster.query(
     'select pg_terminate_backend(pid) from pg_stat_activity where datname = $1',
@@ -74,6 +84,9 @@ export async function openCopy(sides: Sides, copy: SqlConnection): Promise<void>
 
 /** After the copy has its name. */
 export async function conclude(sides: Sides): Promise<void> {
+  const opened = await sides.enterCopy(sides.database);
+  if (sides.isComplete(await stateAt<CopyState>(opened))) await opened.query('drop schema synod_import');
+  opened.close();
   await dropPublication(sides);
   sides.say(`The import is complete. Point the applications at the cluster's database ${sides.database}.`);
   sides.say(`The source stays read-only, and its slot is dropped. ${howToReopen(sides)}`);

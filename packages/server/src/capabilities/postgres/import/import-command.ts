@@ -112,7 +112,7 @@ async function begin(sides: Sides): Promise<SqlConnection> {
   const copied = copy && (await stateAt<CopyState>(copy));
   if (copied !== undefined && copied.id !== sides.state?.id)
     throw new Error(
-      `the cluster has another import of ${sides.database}, from ${copied.source}. Cancel that one, or choose another name with --database`,
+      `the cluster has a copy of ${sides.database} from another or an earlier import, of ${copied.source}. Pass --cancel with that source, or choose another name with --database`,
     );
   if (copy === undefined || copied === undefined) {
     if (sides.state?.subscription !== undefined)

@@ -32,6 +32,8 @@ export interface SourceState {
   readonly phase: 'following' | 'pausing' | 'cut';
   /** The subscription's oid, which begins the names of its tables' slots. Written before the subscription runs. */
   readonly subscription?: string;
+  /** In the phase `cut`: the mark of the copy that was complete then. A copy from a backup has none, or another. */
+  readonly cut?: string;
   /** The database's own `default_transaction_read_only` before the pause, or empty. */
   readonly readOnly?: string;
 }
@@ -45,6 +47,8 @@ export interface CopyState {
   readonly objects: Readonly<Record<string, string>>;
   /** The statements that bring back the triggers and constraints that are in a subscription's way. */
   readonly postponed: readonly string[];
+  /** Written when the copy is complete, just before the source gets the same mark. */
+  readonly cut?: string;
 }
 
 /** Both sides print values alike, and no default of a role or a database gets in the way. */
@@ -154,10 +158,15 @@ export class Sides {
   }
 
   /** The user's triggers and event triggers do not fire in this session. */
-  async enterCopy(): Promise<SqlConnection> {
-    const copy = await this.connect(this.copyUrl);
+  async enterCopy(database = this.copyUrl.database): Promise<SqlConnection> {
+    const copy = await this.connect({ ...this.copyUrl, database });
     await copy.query('set session_replication_role = replica');
     return copy;
+  }
+
+  /** Whether the source has made its cut for this very copy. */
+  isComplete(copy: CopyState | undefined): copy is CopyState {
+    return this.state?.phase === 'cut' && copy?.cut !== undefined && copy.cut === this.state.cut;
   }
 
   /** The limit -2 marks a database whose DROP was interrupted. */

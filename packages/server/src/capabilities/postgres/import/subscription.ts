@@ -61,10 +61,11 @@ export async function subscribe(sides: Sides, copy: SqlConnection): Promise<void
     sides.say('Creating a slot at the source. This waits for the transactions that are open there.');
     await source.query("select pg_create_logical_replication_slot($1, 'pgoutput')", name);
     await sides.record({ subscription: await copy.value(`select oid from ${SUBSCRIPTION}`) });
+    // Only here. A restore turns it off, because the slot is then ahead of the copy.
+    await copy.query('alter subscription synod_import enable');
   } else if (plan.publisherUrl !== plan.sourceUrl)
     await copy.query(`alter subscription synod_import connection ${connectionOf(plan.publisherUrl)}`);
   if (plan.isFast) await copy.query('alter subscription synod_import set (synchronous_commit = off)');
-  await copy.query('alter subscription synod_import enable');
 }
 
 /** Shows the progress until all tables are copied, and the copy is close behind. Resolves to the lag in bytes. */
@@ -72,7 +73,10 @@ export async function catchUp(sides: Sides, copy: SqlConnection): Promise<number
   let knownFailures: number | undefined;
   const hasCaughtUp = async () => {
     const [[isEnabled, ready, all, failures, copiedBytes, isRunning] = []] = await copy.query(PROGRESS);
-    if (isEnabled !== 't') throw new Error('the subscription is turned off or gone. Run the command again');
+    if (isEnabled !== 't')
+      throw new Error(
+        `the subscription is turned off or gone. If this cluster is from a backup, its copy cannot catch up: pass --cancel, which also ends the original cluster's import, and begin again. Otherwise run ALTER SUBSCRIPTION synod_import ENABLE in the database ${sides.copyUrl.database}`,
+      );
     const lag = await sides.source.value(LAG, nameOf(sides));
     if (lag === '')
       throw new Error(

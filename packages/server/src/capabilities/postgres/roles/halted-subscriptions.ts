@@ -77,10 +77,13 @@ export function haltFindings(subscriptions: readonly string[] = []): HealthFindi
   const ofPglogical = subscriptions.some((name) => name.endsWith(OF_PGLOGICAL))
     ? " For pglogical, select pglogical.alter_subscription_enable('name') or pglogical.alter_subscription_disable('name') instead."
     : '';
+  const ofImport = subscriptions.some((name) => name.startsWith('synod_import '))
+    ? ' The copy of an unfinished import cannot catch up: see "synod postgres import --cancel".'
+    : '';
   return [
     warning(
       `The restore has turned off the subscription${subscriptions.length > 1 ? 's' : ''} ${listText(subscriptions)}. A publisher keeps its WAL meanwhile.`,
-      `If the original cluster is gone, run ALTER SUBSCRIPTION name ENABLE. It will lack the changes that the original received after the backup. To get those too, drop the subscription, empty its tables, and create it again. If the original still runs, or you want it off, run ALTER SUBSCRIPTION name SET (slot_name = NONE).${ofPglogical}`,
+      `If the original cluster is gone, run ALTER SUBSCRIPTION name ENABLE. It will lack the changes that the original received after the backup. To get those too, drop the subscription, empty its tables, and create it again. If the original still runs, or you want it off, run ALTER SUBSCRIPTION name SET (slot_name = NONE).${ofPglogical}${ofImport}`,
     ),
   ];
 }
