@@ -95,7 +95,11 @@ export const POSTGRES_IMPORT: Drill = {
       () => read('import.log').match(/cluster follows/g)?.length === 2,
       PATIENCE,
     );
-    process.kill(Number(read('import.pid')), 'SIGKILL');
+    try {
+      process.kill(Number(read('import.pid')), 'SIGKILL');
+    } catch {
+      say('the command has caught up before it could be killed. Raise --megabytes to try that');
+    }
     await Promise.all([killed, victim.start()]);
     await operator.follow([typed(begin)], place);
     await (await killPrimary(site, operator)).start();
