@@ -61,7 +61,7 @@ export async function subscribe(sides: Sides, copy: SqlConnection): Promise<void
     sides.say('Creating a slot at the source. This waits for the transactions that are open there.');
     await source.query("select pg_create_logical_replication_slot($1, 'pgoutput')", name);
     await sides.record({ subscription: await copy.value(`select oid from ${SUBSCRIPTION}`) });
-    // Only here. A restore turns it off, because the slot is then ahead of the copy.
+    // A later run must not enable it again. A restore turns it off, and the slot is then ahead of the copy.
     await copy.query('alter subscription synod_import enable');
   } else if (plan.publisherUrl !== plan.sourceUrl)
     await copy.query(`alter subscription synod_import connection ${connectionOf(plan.publisherUrl)}`);

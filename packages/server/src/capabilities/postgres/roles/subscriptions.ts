@@ -8,7 +8,7 @@ import type { SqlConnection } from '../wire/sql-connection.ts';
 
 export const IS_HASTY =
   "lower(subsynccommit) not in ('on', 'true', 'yes', '1', 'remote_write', 'remote_apply')";
-/** It is hasty only at the operator's wish, and its database is compared with the source before it opens. */
+/** An import's subscription is hasty only with `--fast`. The import compares its copy with the source before it opens the copy. */
 const IS_IMPORT = "(subname = 'synod_import' and starts_with(datname, 'synod_import_'))";
 /** The database's name is in hex, because a startup message has one character for each byte. */
 const SUBSCRIPTIONS = `select subenabled, ${IS_HASTY} and not ${IS_IMPORT},
