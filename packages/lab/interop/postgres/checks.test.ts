@@ -8,7 +8,9 @@ import {
   mkdirSync,
   mkdtempSync,
   openSync,
+  readFileSync,
   rmSync,
+  writeFileSync,
   writeSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -163,6 +165,9 @@ describe('PostgreSQL with a database that has a past', { skip, timeout: SUITE_TI
     const primary = await cluster.settled();
     const standby = cluster.others(primary).find((member) => member !== first)!;
     const takeovers = await primary.metric('takeovers_total');
+    // A copy that is under way. Loading it would crash the server.
+    writeFileSync(join(packages, primary.name, 'vector.so'), readFileSync(library).subarray(0, 5000));
+    await healthSays(/it lacks the library vector .*vector\.so is cut short: it has 5000 of \d+ bytes/);
     await restartpoint(standby);
     install(standby);
     await eventually('the hand-over', async () => (await standby.role()) === 'primary');

@@ -7,6 +7,7 @@ import type { ServerProcess } from '../server/server-process.ts';
 import { SqlFailure } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 import { type ListedDatabase, runComposed, visit } from './databases.ts';
+import { shortfallOf } from './library-files.ts';
 import { CRASHES_MAX, LIST_AGAIN_MS, TRY_AGAIN, VISIT_REST } from './limits.ts';
 import { listNeeds, type Need, needsOfLogin } from './needs.ts';
 
@@ -132,8 +133,8 @@ export class NeedTrials {
         isOpen = true;
         visited.needs = await listNeeds(connection, database, this.state());
         for (const need of visited.needs) if (need.trial === undefined) this.trialOf(need.key).complaint = '';
-        const trial = visited.needs.find((need) => need.key === key)?.trial;
-        if (key !== undefined && trial !== undefined) await tryNeed(connection, trial, this.trialOf(key));
+        const need = visited.needs.find((one) => one.key === key);
+        if (need !== undefined) await tryNeed(connection, need, this.trialOf(need.key));
       });
     } catch (error) {
       if (
@@ -183,9 +184,11 @@ export class NeedTrials {
   }
 }
 
-async function tryNeed(connection: SqlConnection, statement: string, trial: Trial): Promise<void> {
+async function tryNeed(connection: SqlConnection, need: Need, trial: Trial): Promise<void> {
+  if (need.trial === undefined) return;
+  const shortfall = need.library === undefined ? undefined : await shortfallOf(connection, need.library);
   try {
-    trial.complaint = (await runComposed(connection, statement))[0]?.[0] ?? '';
+    trial.complaint = shortfall ?? (await runComposed(connection, need.trial))[0]?.[0] ?? '';
     trial.crashes = 0;
   } catch (error) {
     if (error instanceof SqlFailure) {

@@ -16,6 +16,8 @@ export interface Need {
   readonly what: string;
   /** In hex. It fails, or returns a complaint. Undefined: listing the needs is the trial. */
   readonly trial?: string;
+  /** The library that the trial loads, such as $libdir/citext. */
+  readonly library?: string;
 }
 
 /** Objects below this id came with the server's own package. */
@@ -30,29 +32,29 @@ const NEEDS = `with collations as (
     select distinct lower(split_part(setting, '=', 1)) as name, substr(setting, strpos(setting, '=') + 1) as value from (
       select unnest(setconfig) from pg_db_role_setting where current_database() = '${MEMBER_NAME}'
       union all select unnest(proconfig) from pg_proc where oid >= ${FIRST_USER_OID}) s (setting)
-  ), needs (kind, what, identity, trial) as (
-    select 'package', 'the library ' || probin, probin || string_agg(distinct prosrc, ' '),
+  ), needs (kind, what, identity, library, trial) as (
+    select 'package', 'the library ' || probin, probin || string_agg(distinct prosrc, ' '), probin,
         format('select fmgr_c_validator(oid) from pg_proc where oid = any(%L)', array_agg(oid))
       from pg_proc where oid >= ${FIRST_USER_OID} and prolang = (select oid from pg_language where lanname = 'c') group by probin
-    union all select 'package', format('the text search dictionary %s', d.oid::regdictionary), concat(tmplname, dictinitoption),
+    union all select 'package', format('the text search dictionary %s', d.oid::regdictionary), concat(tmplname, dictinitoption), '',
         format('select null where ts_lexize(%s::regdictionary, ''a'') is null', d.oid)
       from pg_ts_dict d join pg_ts_template t on t.oid = dicttemplate where d.oid >= ${FIRST_USER_OID}
-    union all select 'package', format('the collation %s', oid::regcollation), facts::text,
+    union all select 'package', format('the collation %s', oid::regcollation), facts::text, '',
         format('select null where ''a'' < ''b'' collate %s', oid::regcollation)
       from collations
-    union all select 'version', format('version %s of the collation %s', collversion, oid::regcollation), facts::text,
+    union all select 'version', format('version %s of the collation %s', collversion, oid::regcollation), facts::text, '',
         format('select ''this machine has '' || v from pg_collation_actual_version(%s) v where v <> %L', oid, collversion)
       from collations where collversion is not null
-    union all select 'version', format('version %s of the default collation', datcollversion), concat(datlocprovider, datcollate, datcollversion),
+    union all select 'version', format('version %s of the default collation', datcollversion), concat(datlocprovider, datcollate, datcollversion), '',
         format('select ''this machine has '' || v from pg_database_collation_actual_version(%s) v where v <> %L', oid, datcollversion)
       from pg_database where datname = current_database() and datcollversion is not null
-    union all select 'package', format('%s = %L', name, value), name || value, format('set %I = %L', name, value)
+    union all select 'package', format('%s = %L', name, value), name || value, '', format('set %I = %L', name, value)
       from settings where name in ('lc_monetary', 'lc_numeric', 'lc_time', 'timezone')
-    union all select 'package', format('the library %s of session_preload_libraries', library), library, format('load %L', library)
+    union all select 'package', format('the library %s of session_preload_libraries', library), library, library, format('load %L', library)
       from settings, string_to_table(value, ',') item, btrim(item, ' "') library
       where name = 'session_preload_libraries' and library <> ''
   )
-  select left(encode(sha256(textsend(kind || identity)), 'hex'), 16), kind, what, encode(textsend(trial), 'hex') from needs`;
+  select left(encode(sha256(textsend(kind || identity)), 'hex'), 16), kind, what, library, encode(textsend(trial), 'hex') from needs`;
 
 export async function listNeeds(
   connection: SqlConnection,
@@ -62,11 +64,12 @@ export async function listNeeds(
   const rows = await connection.query(NEEDS);
   return [
     ...Object.values(needsOfLogin(database)),
-    ...rows.map(([key = '', kind, what = '', trial = '']) => ({
+    ...rows.map(([key = '', kind, what = '', library, trial = '']) => ({
       key,
       kind: kind as Need['kind'],
       what,
       trial,
+      ...(library && { library }),
     })),
     ...(database.name === MEMBER_NAME ? needsOfSlots(state) : []),
   ];
@@ -104,6 +107,7 @@ function needsOfSlots({ slots }: WalLogState): Need[] {
         key: `plugin ${plugin}`,
         kind: 'package',
         what: `the output plugin ${plugin} of a logical slot`,
+        library: plugin,
         trial: hex(`load '${plugin.replaceAll("'", "''")}'`),
       }),
     ),
