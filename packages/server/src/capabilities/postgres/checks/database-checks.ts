@@ -13,7 +13,7 @@ import { GROUP_NAME, MEMBER_NAME, type PostgresSettings } from '../settings/sett
 import { SQL_STATE, SqlFailure } from '../wire/messages.ts';
 import type { CheckedVoter, DatabaseCheckReport } from './check-report.ts';
 import { type ListedDatabase, listDatabases, visit } from './databases.ts';
-import { FailingSubscriptions } from './failing-subscriptions.ts';
+import { FailingSubscriptions, pglogicalFindings } from './failing-subscriptions.ts';
 import { alteredSystemFindings, idleSettingFindings } from './idle-settings.ts';
 import { lackFindings, misfitAmong } from './lacks.ts';
 import { COMPARE_MS, LACKS_MAX, LOOK_MS, RECOUNT } from './limits.ts';
@@ -163,6 +163,7 @@ export class DatabaseChecks {
       const findings = [
         ...(role === 'primary' ? await oldIdFindings(connection, ids) : []),
         ...(role === 'primary' ? await subscriptions.findings(connection) : []),
+        ...(await pglogicalFindings(connection)),
         ...idleSettingFindings(this.parts.settings.parameters, server.capacities),
         ...(await alteredSystemFindings(connection)),
       ];

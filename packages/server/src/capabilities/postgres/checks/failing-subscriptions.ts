@@ -1,4 +1,4 @@
-/** Finds subscriptions that fail. PostgreSQL starts their workers again and again, and tells only its log. */
+/** Finds subscriptions that fail, or can lose changes. PostgreSQL starts a failed worker again and again, and tells only its log. */
 import { listText } from '@synod/coordination/order/list-text.ts';
 import { type HealthFinding, warning } from '../../../host/health.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
@@ -11,7 +11,21 @@ const SUBSCRIPTIONS = `select s.oid, format('%I in the database %I', subname, da
     lateral (select sum(value::int8) as errors from jsonb_each_text(to_jsonb(pg_stat_get_subscription_stats(s.oid)))
       where key like '%error_count') counted
   where subenabled or subdisableonerr and errors > 0 order by 2`;
+const PGLOGICAL_DATABASES =
+  "select distinct format('%I', datname) from pg_stat_activity where backend_type like 'pglogical apply %' and datname is not null order by 1";
 const NAMED_MAX = 5;
+
+/** pglogical overrides `synchronous_commit` in its workers, so no setting makes them wait for the tap. */
+export async function pglogicalFindings(connection: SqlConnection): Promise<HealthFinding[]> {
+  const databases = (await connection.query(PGLOGICAL_DATABASES)).flat();
+  if (databases.length === 0) return [];
+  return [
+    warning(
+      `a failover can lose the last changes that pglogical has applied in ${listText(databases)}. It confirms them to its provider before a quorum has them.`,
+      'Replace its subscriptions with those of CREATE SUBSCRIPTION. Until then, compare its tables with the provider after each failover. A hand-over loses nothing.',
+    ),
+  ];
+}
 
 export class FailingSubscriptions {
   /** By id: the last looks, the oldest first. */
