@@ -42,7 +42,7 @@ describe('PostgreSQL across changes of the primary', { skip, timeout: SUITE_TIME
     cluster = await PostgresCluster.prepare({
       isCuttable: true,
       extraFlags: [
-        '--postgres-settings=wal_level=logical;hot_standby_feedback=on;max_slot_wal_keep_size=48MB',
+        '--postgres-settings=wal_level=logical;hot_standby_feedback=on;max_slot_wal_keep_size=48MB;max_prepared_transactions=1',
       ],
     });
     await cluster.start();
@@ -139,10 +139,29 @@ describe('PostgreSQL across changes of the primary', { skip, timeout: SUITE_TIME
     const behindLock = await sessionAfter('prepare accounts as select count(*) from accounts', url);
     const open = await sessionAfter('begin; lock accounts', url);
     await handOver();
-    await assert.rejects(open.next(), { code: '57P01' });
+    await assert.rejects(open.next(), { code: '57P01', message: /has not ended within 5 s/ });
     assert.equal(await behindLock.value('execute accounts'), '0');
     for (const session of pool) assert.equal(await session.value('select 1'), '1');
     for (const session of [...pool, behindLock]) session.close();
+  });
+
+  test('PG8 a session on its way to a primary that is replaced goes on to the next', async () => {
+    const old = await cluster.settled();
+    await valueAt(old.url, 'create table carts ()');
+    const session = await sessionAfter('prepare wipe as delete from carts', old.url);
+    // Describing that statement takes no lock. Preparing it at the next primary does.
+    await valueAt(old.url, "begin; lock carts; prepare transaction 'obstacle'");
+    const next = await handOver();
+    await eventually('the session waits', () =>
+      valueAt(
+        next.url,
+        "select 1 from pg_stat_activity where wait_event = 'relation' and usename = 'postgres'",
+      ),
+    );
+    const last = await whilePaused([next.processId], () => cluster.primary(cluster.others(next)));
+    await valueAt(last.url, "rollback prepared 'obstacle'");
+    assert.equal(await session.value('execute wipe; select 1'), '1');
+    session.close();
   });
 
   test('PG11 a logical slot gives each change once across a hand-over and a fail-over', async () => {

@@ -1,10 +1,12 @@
 /** How the sessions of a hand-over share their work. */
 import assert from 'node:assert/strict';
+import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MOVE_TURN_MS, MOVES_MAX } from '@synod/coordination/postgres/limits.ts';
 import { TraitReadings } from '../../../src/capabilities/postgres/moving/database-traits.ts';
 import { MoveTurns } from '../../../src/capabilities/postgres/moving/move-turns.ts';
+import { PrimaryRouter } from '../../../src/capabilities/postgres/proxy/router.ts';
 
 /** Sessions of databases with an unlogged table, whose reading is one request. */
 function sessions() {
@@ -47,4 +49,18 @@ test('a few sessions move at a time, and those that hang make way', async ({ moc
   assert.equal(await Promise.race([next, nextTurn('waits')]), 'waits');
   mock.timers.tick(MOVE_TURN_MS);
   assert.equal(await next, 'moved');
+});
+
+test('a session that has reached a replaced primary goes on to the next', async () => {
+  const archive = { state: { reign: 1, phase: 'serving' } };
+  const streams: PassThrough[] = [];
+  const openSession = async () => {
+    archive.state = { reign: 2, phase: 'serving' };
+    streams.push(new PassThrough());
+    return streams.at(-1);
+  };
+  const parts = { archive, self: 'self', changes: { next: nextTurn } };
+  const router = new PrimaryRouter({ parts, primary: { openSession }, patienceMs: 60_000 } as never);
+  const { stream, reign } = await router.toPrimary(new PassThrough(), {} as never, {} as never);
+  assert.deepEqual([reign, streams.indexOf(stream as PassThrough), streams[0]?.writable], [2, 1, false]);
 });

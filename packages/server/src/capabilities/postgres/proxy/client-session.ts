@@ -13,11 +13,8 @@ import { type LoginPace, roleOf } from './login-pace.ts';
 import { hangUp, type PrimaryRouter, type SessionUpstream } from './router.ts';
 
 const LOST = 'the database server has changed, or no quorum of members confirms its answers';
-const LOST_IN_REQUEST = new SqlFailure(
-  SQL_STATE.outcomeUnknown,
-  `${LOST}. A commit in progress may or may not take effect. Connect again`,
-);
-const LOST_BETWEEN_REQUESTS = new SqlFailure(SQL_STATE.shutdown, `${LOST}. Connect again`);
+const TOO_LONG = `the primary moves to another member, and this transaction has not ended within ${DRAIN_MS / 1000} s`;
+const IN_DOUBT = 'A commit in progress may or may not take effect';
 const MEMBER_STOPS = new SqlFailure(SQL_STATE.shutdown, 'this member is stopping. Connect to another one');
 const REVOKED = new SqlFailure(
   SQL_STATE.shutdown,
@@ -100,7 +97,7 @@ export class ProxiedSession {
     else if (this.isMemberStopping && (isIdle || isStreaming)) this.end(MEMBER_STOPS);
     else if (mustMove && isStreaming) this.end(cannotMove('it streams WAL'));
     else if (mustMove && isIdle) this.move().catch((error) => this.end(error));
-    else if (mustMove) this.drainTimer ??= setTimeout(this.lost, DRAIN_MS).unref();
+    else if (mustMove) this.drainTimer ??= setTimeout(() => this.endFor(TOO_LONG), DRAIN_MS).unref();
   }
 
   private attach(upstream: SessionUpstream): void {
@@ -160,10 +157,15 @@ export class ProxiedSession {
     this.review();
   }
 
-  private readonly lost = (): void => {
-    if (this.tracker.isEndExplained) this.end();
-    else this.end(this.tracker.awaitsAnswer ? LOST_IN_REQUEST : LOST_BETWEEN_REQUESTS);
-  };
+  private readonly lost = (): void => this.endFor(LOST);
+
+  private endFor(cause: string): void {
+    const { isEndExplained, awaitsAnswer } = this.tracker;
+    if (isEndExplained) this.end();
+    else if (awaitsAnswer)
+      this.end(new SqlFailure(SQL_STATE.outcomeUnknown, `${cause}. ${IN_DOUBT}. Connect again`));
+    else this.end(new SqlFailure(SQL_STATE.shutdown, `${cause}. Connect again`));
+  }
 
   private end(reason?: Error): void {
     if (this.upstream !== undefined) hangUp(this.detach());

@@ -57,7 +57,10 @@ export class PrimaryRouter {
       if (moved === undefined) return { stream: await this.openAt(primary, request, QUESTION_MS), reign };
       const stream = await this.moves.run(() => this.openAt(primary, request, PRIMARY_WAIT_MS));
       this.handOver.movedAtMs = performance.now();
-      return { stream, reign };
+      if (archive.state.reign === reign) return { stream, reign };
+      // That primary was replaced meanwhile. The session has sent it no request yet, so it can go on to the next.
+      hangUp(stream);
+      throw NOT_SERVING;
     });
   }
 

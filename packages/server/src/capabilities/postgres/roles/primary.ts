@@ -312,7 +312,8 @@ export class Primary implements PrimarySteps {
       });
     } catch (error) {
       socket.destroy();
-      throw cannotMove((await this.isInLog()) ? (error as Error).message : 'there is no quorum');
+      // The error may reveal changes, so it waits for the log. Without a quorum the router tries again, also at the next primary.
+      throw (await this.isInLog()) ? cannotMove((error as Error).message) : new Error('there is no quorum');
     }
   }
 
