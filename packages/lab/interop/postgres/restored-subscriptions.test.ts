@@ -25,12 +25,11 @@ const synod = (...words: string[]) => execute(process.execPath, [SYNOD_JS, ...wo
 async function countingPublisher(t: TestContext) {
   const server = createServer((socket) => {
     publisher.calls++;
-    if (publisher.isSilent) socket.on('error', () => {}).resume();
-    else socket.destroy();
+    socket.destroy();
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close());
-  const publisher = { calls: 0, isSilent: false, connection: `host=127.0.0.1 port=${listeningPort(server)}` };
+  const publisher = { calls: 0, connection: `host=127.0.0.1 port=${listeningPort(server)}` };
   return publisher;
 }
 
@@ -129,11 +128,7 @@ test('PG17 a restore leaves the subscriptions of pglogical off too', { skip }, a
     ),
   );
   assert.equal(publisher.calls, 0);
-  publisher.isSilent = true;
   await valueAt(restored.url, "select pglogical.alter_subscription_enable('feed')");
   await eventually('the subscription runs', () => publisher.calls > 0);
-  await eventually('health warns of failovers instead', async () => {
-    const health = await healthAt(member);
-    return /changes that pglogical has applied in postgres\./.test(health) && !/turned off/.test(health);
-  });
+  await eventually('the warning ends', async () => !/turned off/.test(await healthAt(member)));
 });

@@ -18,6 +18,9 @@ const REMEDIES: Record<Lack['kind'], string> = {
     'Stop the member, remove `groups/postgres/server`, and start it again. If all members have this, restore a backup.',
 };
 
+const AFTER_CRASHES =
+  'Install it again, with the libraries that it links to. Then restart the member, because it has stopped trying.';
+
 /** Why another voter would serve better. A primary hands over to any fit standby, so all of those must be better. */
 export function misfitAmong(
   voters: readonly CheckedVoter[],
@@ -49,7 +52,10 @@ export function lackFindings(
   return shown.map((lack, at) => {
     const more = at === shown.length - 1 && lacks.length > shown.length;
     const rest = more ? ` It lacks ${lacks.length - shown.length} more.` : '';
-    return (isGrave(lack) ? grave : warning)(`${lackText(lack)}.${rest}`, REMEDIES[lack.kind]);
+    return (isGrave(lack) ? grave : warning)(
+      `${lackText(lack)}.${rest}`,
+      lack.isGivenUp ? AFTER_CRASHES : REMEDIES[lack.kind],
+    );
   });
 }
 

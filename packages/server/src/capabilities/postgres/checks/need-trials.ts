@@ -20,6 +20,8 @@ export interface NeedPlace {
 export interface Lack extends Need {
   readonly database: ListedDatabase;
   readonly complaint: string;
+  /** Its trials have crashed the server, so the member makes no more. */
+  readonly isGivenUp?: boolean;
 }
 
 interface Trial {
@@ -174,8 +176,9 @@ export class NeedTrials {
     const lacks: Lack[] = [];
     for (const { database, needs } of this.databases.values())
       for (const need of needs) {
-        const complaint = this.trials.get(need.key)?.complaint;
-        if (complaint && !keys.has(need.key)) lacks.push({ ...need, database, complaint });
+        const { complaint, crashes = 0 } = this.trials.get(need.key) ?? {};
+        if (complaint && !keys.has(need.key))
+          lacks.push({ ...need, database, complaint, isGivenUp: crashes >= CRASHES_MAX });
         keys.add(need.key);
       }
     for (const { key } of this.heard) keys.add(key);
@@ -194,7 +197,6 @@ async function tryNeed(connection: SqlConnection, need: Need, trial: Trial): Pro
     if (error instanceof SqlFailure) {
       trial.crashes = 0;
       if (!PASSING.test(error.code) && !error.message.includes('recovery')) trial.complaint = error.message;
-    } else if (++trial.crashes >= CRASHES_MAX)
-      trial.complaint = 'loading it has crashed PostgreSQL, so the member tries again only after its restart';
+    } else if (++trial.crashes >= CRASHES_MAX) trial.complaint = 'loading it has crashed PostgreSQL';
   }
 }

@@ -36,9 +36,10 @@ const NEEDS = `with collations as (
     select 'package', 'the library ' || probin, probin || string_agg(distinct prosrc, ' '), probin,
         format('select fmgr_c_validator(oid) from pg_proc where oid = any(%L)', array_agg(oid))
       from pg_proc where oid >= ${FIRST_USER_OID} and prolang = (select oid from pg_language where lanname = 'c') group by probin
-    union all select 'package', format('the text search dictionary %s', d.oid::regdictionary), concat(tmplname, dictinitoption), '',
+    union all select 'package', format('the text search dictionary %s', d.oid::regdictionary), concat(tmplname, dictinitoption), probin,
         format('select null where ts_lexize(%s::regdictionary, ''a'') is null', d.oid)
-      from pg_ts_dict d join pg_ts_template t on t.oid = dicttemplate where d.oid >= ${FIRST_USER_OID}
+      from pg_ts_dict d join pg_ts_template t on t.oid = dicttemplate join pg_proc p on p.oid = tmpllexize
+      where d.oid >= ${FIRST_USER_OID}
     union all select 'package', format('the collation %s', oid::regcollation), facts::text, '',
         format('select null where ''a'' < ''b'' collate %s', oid::regcollation)
       from collations
