@@ -107,11 +107,11 @@ test('PG17 a restore leaves the subscriptions of pglogical off too', { skip }, a
   // pglogical.create_subscription would need a real publisher.
   await valueAt(
     original.url,
-    `select pglogical.create_node('own', 'host=/own'), pg_replication_origin_create('feed');
+    `select pglogical.create_node('own', 'host=/own'), pg_replication_origin_create('pgl_feed');
     insert into pglogical.node values (1, 'source');
     insert into pglogical.node_interface values (1, 'source', 1, '${publisher.connection}');
     insert into pglogical.subscription
-      select id, name, 1, node_id, 1, node_local_interface, id = 1, name, '{default}'
+      select id, name, 1, node_id, 1, node_local_interface, id = 1, 'pgl_' || name, '{default}'
       from pglogical.local_node, (values (1, 'feed'), (2, 'paused')) named (id, name);
     insert into pglogical.local_sync_status select 'd', sub_id, null, null, 'r', '0/0' from pglogical.subscription`,
   );
@@ -131,4 +131,7 @@ test('PG17 a restore leaves the subscriptions of pglogical off too', { skip }, a
   await valueAt(restored.url, "select pglogical.alter_subscription_enable('feed')");
   await eventually('the subscription runs', () => publisher.calls > 0);
   await eventually('the warning ends', async () => !/turned off/.test(await healthAt(member)));
+  await eventually('health warns of failovers', async () =>
+    /a failover can lose .*from pgl_feed/.test(await healthAt(member)),
+  );
 });

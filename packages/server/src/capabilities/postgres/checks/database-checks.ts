@@ -9,7 +9,7 @@ import { type HealthFinding, warning } from '../../../host/health.ts';
 import type { WalArchive } from '../log/archive.ts';
 import { type BuildFacts, currentBuild } from '../server/builds.ts';
 import type { ServerProcess } from '../server/server-process.ts';
-import { GROUP_NAME, MEMBER_NAME, type PostgresSettings } from '../settings/settings.ts';
+import { GROUP_NAME, loadsPglogical, MEMBER_NAME, type PostgresSettings } from '../settings/settings.ts';
 import { SQL_STATE, SqlFailure } from '../wire/messages.ts';
 import type { CheckedVoter, DatabaseCheckReport } from './check-report.ts';
 import { type ListedDatabase, listDatabases, visit } from './databases.ts';
@@ -157,14 +157,15 @@ export class DatabaseChecks {
 
   private async look(stint: Stint): Promise<void> {
     const { server, role, subscriptions } = stint;
+    const { parameters } = this.parts.settings;
     await visit(server, { startupName: MEMBER_NAME }, async (connection) => {
       const databases = await listDatabases(connection);
       const ids = await oldestIds(connection);
       const findings = [
         ...(role === 'primary' ? await oldIdFindings(connection, ids) : []),
         ...(role === 'primary' ? await subscriptions.findings(connection) : []),
-        ...(await pglogicalFindings(connection)),
-        ...idleSettingFindings(this.parts.settings.parameters, server.capacities),
+        ...(role === 'primary' && loadsPglogical(parameters) ? await pglogicalFindings(connection) : []),
+        ...idleSettingFindings(parameters, server.capacities),
         ...(await alteredSystemFindings(connection)),
       ];
       const build = await currentBuild(server.directory.programs);

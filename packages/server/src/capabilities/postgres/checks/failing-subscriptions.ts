@@ -11,20 +11,26 @@ const SUBSCRIPTIONS = `select s.oid, format('%I in the database %I', subname, da
     lateral (select sum(value::int8) as errors from jsonb_each_text(to_jsonb(pg_stat_get_subscription_stats(s.oid)))
       where key like '%error_count') counted
   where subenabled or subdisableonerr and errors > 0 order by 2`;
-const PGLOGICAL_DATABASES =
-  "select distinct format('%I', datname) from pg_stat_activity where backend_type like 'pglogical apply %' and datname is not null order by 1";
+/** Origins are in a shared catalogue, and pglogical's subscriptions are not. */
+const PGLOGICAL_ORIGINS =
+  "select roname from pg_replication_origin where starts_with(roname, 'pgl_') order by 1";
 const NAMED_MAX = 5;
 
 /** pglogical overrides `synchronous_commit` in its workers, so no setting makes them wait for the tap. */
 export async function pglogicalFindings(connection: SqlConnection): Promise<HealthFinding[]> {
-  const databases = (await connection.query(PGLOGICAL_DATABASES)).flat();
-  if (databases.length === 0) return [];
+  const origins = (await connection.query(PGLOGICAL_ORIGINS)).flat();
+  if (origins.length === 0) return [];
   return [
     warning(
-      `a failover can lose the last changes that pglogical has applied in ${listText(databases)}. It confirms them to its provider before a quorum has them.`,
-      'Replace its subscriptions with those of CREATE SUBSCRIPTION. Until then, compare its tables with the provider after each failover. A hand-over loses nothing.',
+      `a failover can lose the changes that pglogical has applied in the seconds before (from ${namesOf(origins)}). It confirms them before a quorum has them.`,
+      'Drop its subscriptions, and use CREATE SUBSCRIPTION instead. Until then, compare its tables with the provider after each failover. A hand-over loses nothing.',
     ),
   ];
+}
+
+function namesOf(all: readonly string[]): string {
+  const more = all.length > NAMED_MAX ? [`${all.length - NAMED_MAX} more`] : [];
+  return listText([...all.slice(0, NAMED_MAX), ...more]);
 }
 
 export class FailingSubscriptions {
@@ -46,8 +52,7 @@ export class FailingSubscriptions {
       return staysDown || Number(errors) - (looks[0]?.errors ?? 0) > 1 ? name : [];
     });
     if (failing.length === 0) return [];
-    const more = failing.length > NAMED_MAX ? [`${failing.length - NAMED_MAX} more`] : [];
-    const names = listText([...failing.slice(0, NAMED_MAX), ...more]);
+    const names = namesOf(failing);
     return [
       warning(
         `${failing.length > 1 ? `the subscriptions ${names} fail` : `the subscription ${names} fails`}. A publisher keeps its WAL meanwhile.`,
