@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
+import { listNeeds } from '../../../server/src/capabilities/postgres/checks/needs.ts';
 import type { PostgresStatus } from '../../../server/src/capabilities/postgres/proxy/operator-requests.ts';
 import {
   connect,
@@ -129,6 +130,16 @@ describe('PostgreSQL with a database that has a past', { skip, timeout: SUITE_TI
       await synodPostgres('status', '--url', cluster.url),
       /^degraded: .* it lacks the library vector/m,
     );
+  });
+
+  test('a dictionary names its library, so that the file is checked before the trial loads it', async () => {
+    const session = await connect(cluster.url);
+    await session.query(
+      'begin; create text search dictionary stems (template = snowball, language = english)',
+    );
+    const database = { oid: '5', name: 'postgres', startupName: 'postgres', locale: 'C C' };
+    const needs = await listNeeds(session, database, {} as never).finally(() => session.close());
+    assert.match(needs.find(({ what }) => what.endsWith('stems'))?.library ?? '', /dict_snowball$/);
   });
 
   test('health warns of what all members lack, a failing subscription, and a setting without effect', async () => {

@@ -49,6 +49,14 @@ test('only what another member has makes health fail, and it is shown first', ()
   assert.match(findings[2]!.problem, /It lacks 2 more/);
 });
 
+test('the remedy names a restart only if the member has stopped trying', () => {
+  const lacks = lacksOf('ab').map((lack) => ({ ...lack, isGivenUp: lack.key === 'b' }));
+  assert.deepEqual(
+    lackFindings([], { lacks, role: 'standby' }).map(({ remedy }) => /restart the member/.test(remedy)),
+    [false, true],
+  );
+});
+
 test('a setting without effect gets a warning, and one with an effect gets none', () => {
   const idle = (parameters: Record<string, string>): string =>
     idleSettingFindings(parameters, { max_connections: 300 })

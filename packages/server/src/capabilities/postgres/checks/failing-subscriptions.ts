@@ -22,8 +22,8 @@ export async function pglogicalFindings(connection: SqlConnection): Promise<Heal
   if (origins.length === 0) return [];
   return [
     warning(
-      `a failover can lose the changes that pglogical has applied in the seconds before (from ${namesOf(origins)}). It confirms them before a quorum has them.`,
-      'Drop its subscriptions, and use CREATE SUBSCRIPTION instead. Until then, compare its tables with the provider after each failover. A hand-over loses nothing.',
+      `a failover can lose the last seconds of changes from ${namesOf(origins)}, because pglogical confirms them before a quorum has them.`,
+      'Drop pglogical’s subscriptions, and use CREATE SUBSCRIPTION instead. Until then, compare their tables with the provider after each failover. A hand-over loses nothing.',
     ),
   ];
 }
