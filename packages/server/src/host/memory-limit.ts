@@ -17,7 +17,12 @@ export const UNWRITTEN_MEMORY_SHARE = 1 / 16;
 
 /** `--memory-limit`, or else the limit of the container or the machine. It includes the workers. */
 export function memoryLimitOf({ memoryBytesMax }: MemoryConfig): number {
-  return memoryBytesMax ?? Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem());
+  return memoryBytesMax ?? systemMemoryBytes();
+}
+
+/** The limit of the container, or else the machine's memory. It includes PostgreSQL and backups. */
+export function systemMemoryBytes(): number {
+  return Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem());
 }
 
 /** The part that each process, and each thread of a capability, bases its budget of requests and answers on. */

@@ -10,6 +10,7 @@ import type { MetricFamilies } from '@synod/runtime/metrics/families.ts';
 import type { Collection, MemoryUse } from '../base/runtime/memory-use.ts';
 import { failure, type HealthFinding, warning } from '../host/health.ts';
 import { HOW_TO_FREE_MEMORY } from '../services/health/log-words.ts';
+import type { ContainerBudget } from './container-budget.ts';
 
 /** Shares of the limit. Between the last two, the state stays as it is. */
 const WARNING_SHARE = 0.65;
@@ -34,6 +35,8 @@ const HOW_TO_RETURN_MEMORY =
 
 export interface MemoryWatchParts {
   readonly limitBytes: number;
+  /** Undefined: the member has no container with a limit. */
+  readonly container?: ContainerBudget | undefined;
   /** One for each process of the member. */
   readonly measure: () => Promise<readonly MemoryUse[]>;
   /** Of requests and answers under way. */
@@ -80,6 +83,12 @@ export class MemoryWatch {
     return this.share >= FREE_SHARE;
   }
 
+  /** The given limit, or what the other processes in the container leave. */
+  private get limitBytes(): number {
+    const { limitBytes, container } = this.parts;
+    return Math.min(limitBytes, container?.roomBytes ?? limitBytes);
+  }
+
   private get share(): number {
     return this.samples.length === 0 ? 0 : Math.min(...this.samples.map(({ share }) => share));
   }
@@ -102,16 +111,20 @@ export class MemoryWatch {
       this.nextCollectionMs = nowMs + pauseMs;
     } else if (sample.share <= threshold) this.judge(false, nowMs);
     if (collects || sample.liveShare < this.collectedShare) this.collectedShare = sample.liveShare;
-    const fillingMs = ((WARNING_SHARE - sample.busyShare) * this.parts.limitBytes) / FILLING_BYTES_A_MS;
+    const fillingMs = ((WARNING_SHARE - sample.busyShare) * this.limitBytes) / FILLING_BYTES_A_MS;
     this.nextSampleMs = nowMs + Math.min(fillingMs, SAMPLE_MS);
   }
 
   findings(): HealthFinding[] {
+    return [...this.ownFindings(), ...(this.parts.container?.findings() ?? [])];
+  }
+
+  private ownFindings(): HealthFinding[] {
     if (this.isFull) {
       const problem = `The memory is full, so writes are refused: ${this.figures}.`;
       return [{ ...failure(problem, HOW_TO_FREE_MEMORY), isLackOfMemory: true }];
     }
-    if (this.privateBytes > this.parts.limitBytes)
+    if (this.privateBytes > this.limitBytes)
       return [warning(`The member is above its memory limit: ${this.figures}.`, HOW_TO_RETURN_MEMORY)];
     return this.share < WARNING_SHARE
       ? []
@@ -122,7 +135,7 @@ export class MemoryWatch {
     metrics.gauge(
       'synod_memory_limit_bytes',
       'The memory that the member may use, with its workers.',
-      () => this.parts.limitBytes,
+      () => this.limitBytes,
     );
     metrics.gauge(
       'synod_memory_used_bytes',
@@ -137,8 +150,12 @@ export class MemoryWatch {
   }
 
   private get figures(): string {
-    const { limitBytes } = this.parts;
-    const figures = `it uses ${bytesText(this.privateBytes)} of ${bytesText(limitBytes)}`;
+    const { limitBytes } = this;
+    const others =
+      limitBytes < this.parts.limitBytes
+        ? `, because PostgreSQL, backups and commands use ${bytesText(this.parts.container?.othersBytes ?? 0)} of the container`
+        : '';
+    const figures = `it uses ${bytesText(this.privateBytes)} of ${bytesText(limitBytes)}${others}`;
     if (this.privateBytes >= WARNING_SHARE * limitBytes) return figures;
     return `${figures}, but its heap is near the limit that NODE_OPTIONS=--max-old-space-size=MIB sets`;
   }
@@ -150,11 +167,13 @@ export class MemoryWatch {
   }
 
   private async sample(atMs: number): Promise<Sample> {
-    const { measure, heldBytes, limitBytes } = this.parts;
+    const { measure, heldBytes, container } = this.parts;
     const uses = await measure();
     const sum = (field: 'privateBytes' | 'liveBytes'): number =>
       uses.reduce((total, use) => total + use[field], 0);
     this.privateBytes = sum('privateBytes');
+    container?.sample(atMs, this.privateBytes);
+    const { limitBytes } = this;
     this.isRestoring = uses.some(({ isRestoring }) => isRestoring);
     const usedWithout = (bytes: number): number =>
       Math.min(this.privateBytes - bytes, (sum('liveBytes') - bytes) / LIVE_PART);

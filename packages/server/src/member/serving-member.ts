@@ -40,6 +40,7 @@ import { collectGarbage, memoryUse } from '../base/runtime/memory-use.ts';
 import type { GroupParts, SharedSettings } from '../engine/groups/group-parts.ts';
 import { HostedGroups } from '../engine/groups/hosted-groups.ts';
 import { MemberGroups } from '../engine/groups/member-groups.ts';
+import { containerMemory } from '../host/container-memory.ts';
 import type { RunningCapability } from '../host/contract/capability.ts';
 import { degraded, HealthChecks, type HealthFinding, taskFindings } from '../host/health.ts';
 import type { Host, Protocol } from '../host/host.ts';
@@ -70,6 +71,7 @@ import { Namespaces } from '../services/namespaces/namespaces.ts';
 import { serveUndo } from '../services/undo/serve-undo.ts';
 import { watchAssertions } from './assertion-watch.ts';
 import { connectMetrics } from './connect-metrics.ts';
+import { ContainerBudget } from './container-budget.ts';
 import { memberObserver } from './events.ts';
 import { handOver, within } from './hand-over.ts';
 import { groupParts, showGroups } from './host-groups.ts';
@@ -254,8 +256,10 @@ export class ServingMember {
   private watchMemory(): MemoryWatch | undefined {
     const { config, tuning, log, metrics } = this.parts;
     if (!tuning.ownsProcess && config.memoryBytesMax === undefined) return undefined;
+    const container = tuning.ownsProcess ? containerMemory() : undefined;
     const watch = new MemoryWatch({
       limitBytes: memoryLimitOf(config),
+      container: container && new ContainerBudget(container),
       measure: async () => [
         await memoryUse([this.member.replica, ...this.ownGroups.replicas]),
         ...((await this.workers?.memoryUses()) ?? []),

@@ -22,6 +22,7 @@ import type { BackupShare, BackupUnderWay } from '../../host/contract/backup.ts'
 import type { RunningCapability } from '../../host/contract/capability.ts';
 import { type HealthFinding, membersOf } from '../../host/health.ts';
 import type { BasicHost } from '../../host/host.ts';
+import { systemMemoryBytes } from '../../host/memory-limit.ts';
 import { loginEndQuestion, secretsQuestion } from '../../host/old-secrets.ts';
 import { ArchiveBackup, REPLAYS_DIRECTORY } from './backup/archive-backup.ts';
 import { ArchiveService } from './backup/archive-service.ts';
@@ -46,6 +47,7 @@ import { PostgresPeers } from './roles/peers.ts';
 import type { RoleParts } from './roles/role-parts.ts';
 import { Supervisor } from './roles/supervisor.ts';
 import { ServerDirectory } from './server/server-directory.ts';
+import { bufferFindings } from './settings/buffer-fit.ts';
 import { GROUP_NAME, type PostgresSettings, WITHOUT_JOBS, walSizesFor } from './settings/settings.ts';
 import type { MessageStream } from './wire/message-stream.ts';
 import { OPENING, readStartup, type StartupRequest } from './wire/messages.ts';
@@ -126,6 +128,7 @@ export class Postgres implements RunningCapability {
       () => this.running?.router.supervisor,
       () => this.sessions.size,
     );
+    this.host.checks.ofMember.push(() => bufferFindings(this.settings.parameters, systemMemoryBytes()));
     this.passwords.follow();
     this.hold.follow(() => this.running?.router.supervisor.parts.archive);
     this.host.follow(setupModule, (state) => {

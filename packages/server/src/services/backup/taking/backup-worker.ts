@@ -1,6 +1,6 @@
 /** The program of one scheduled backup: it writes the backup, verifies it and prunes the target. */
 
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { constants, getPriority, setPriority } from 'node:os';
 import { passphrasesIn } from '../../../base/flags/passphrase-file.ts';
 import { CallChannel, type ChannelLetter } from '../../../engine/threads/call-channel.ts';
@@ -28,6 +28,8 @@ process.title = 'synod backup';
 try {
   // This process shares the machine with its member.
   setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
+  // When the memory runs out, Linux would kill the largest process, which is the member.
+  if (process.platform === 'linux') writeFileSync('/proc/self/oom_score_adj', '1000');
 } catch {
   // A sandbox may forbid it. The backup matters more than its priority.
 }
