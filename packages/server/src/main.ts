@@ -14,8 +14,16 @@ const [command, ...rest] = process.argv.slice(2);
 const NOT_CLIENT =
   /^(init|join|assemble|service|dev|sim|check|rebuild|help|version|-h|--help|-v|-V|--?version)$/;
 const wantsHelp = rest.some((word) => /^(-h|--help)$/.test(word));
+const isMember = command === 'start' || command === 'init' || command === 'join' || command === 'assemble';
 
-if (command === 'start' || command === 'init' || command === 'join' || command === 'assemble') {
+const { ETCD_DATA_DIR: dataDirectory, TMPDIR } = process.env;
+if (dataDirectory && !TMPDIR && (!isMember || process.pid === 1)) {
+  const { useSpareTmpdir } = await import('./terminal/process/spare-tmpdir.ts');
+  useSpareTmpdir(dataDirectory, isMember);
+}
+if (process.pid === 1) (await import('./terminal/process/process-one.ts')).restartBelowInit();
+
+if (isMember) {
   const { MEMBER_RUNTIME, restartWith } = await import('./terminal/process/runtime-settings.ts');
   restartWith(MEMBER_RUNTIME);
 } else if (/ (backup|snapshot) (create|save|restore|verify) /.test(process.argv.join(' '))) {

@@ -54,11 +54,12 @@ function linked(from: string, to: string): boolean {
 }
 
 /**
- * This process does not hold the directory yet. If the file has its id, that is from an earlier container with the same
- * id.
+ * This process does not hold the directory yet. If the file names this process, one of its threads or its init, the id is
+ * from an earlier container.
  */
 function isHolding(processId: number, path: string): boolean {
-  if (processId === process.pid) return false;
+  if (processId === process.pid || fs.existsSync(`/proc/self/task/${processId}`)) return false;
+  if (processId === 1 && process.ppid === 1) return false;
   try {
     process.kill(processId, 0);
   } catch (error) {

@@ -92,7 +92,8 @@ test('a directory that a running process holds is refused', () => {
 
 test("a process id file is replaced if its process ended, had this process's id earlier, or if it is malformed", () => {
   const { pid: deadProcess } = spawnSync(process.execPath, ['-e', '']);
-  for (const left of [`${deadProcess}\n`, `${process.pid}\n`, 'garbage'])
+  const ownThread = existsSync('/proc/self') ? readdirSync('/proc/self/task').slice(-1) : [];
+  for (const left of [`${deadProcess}\n`, `${process.pid}\n`, ...ownThread, 'garbage'])
     withDirectory((directory) => {
       writeFileSync(join(directory, PROCESS_ID_FILE), left);
       const result = lockDataDirectory(directory);
