@@ -11,7 +11,7 @@ import {
   type RecoveryTarget,
   restoreDatabase,
 } from '../server/restore-backup.ts';
-import { binDirectoryOf, GROUP_NAME } from '../settings/settings.ts';
+import { binDirectoryOfCommand, GROUP_NAME } from '../settings/settings.ts';
 import { microsecondsOf } from './target-time.ts';
 
 interface Options {
@@ -33,8 +33,11 @@ export async function restore(file: string, options: Options): Promise<void> {
       throw new Error(
         `${used} has a database already. Restore into the new data directories of a new cluster`,
       );
-  const binDirectory = binDirectoryOf(options.postgresBin ?? '', process.cwd());
-  const choice = { binDirectory, systemUser: options.postgresUser };
+  const binDirectory = binDirectoryOfCommand(options.postgresBin, process.env);
+  const choice = {
+    binDirectory,
+    systemUser: options.postgresUser ?? (process.env['ETCD_POSTGRES_USER'] || undefined),
+  };
   makeDirectory(home);
   const lsn = await restoreDatabase({ file, home, choice, target, warn: sayOnStderr });
   process.stdout.write(

@@ -27,7 +27,10 @@ export class ClientPrograms {
   /** `pg_dump` refuses a later server, and an earlier server refuses what it writes. */
   static async find(sides: Sides, preferredMajor?: number): Promise<ClientPrograms> {
     const [from, to] = [await majorAt(sides.source), await majorAt(sides.cluster)];
-    const directories = [...(process.env['PATH']?.split(delimiter) ?? []), ...globSync(USUAL_DIRECTORIES)];
+    const directories = [
+      ...['ETCD_POSTGRES_BIN', 'PATH'].flatMap((name) => process.env[name]?.split(delimiter) ?? []),
+      ...globSync(USUAL_DIRECTORIES),
+    ];
     const found = await Promise.all(
       directories
         .filter((directory) => NAMES.every((name) => existsSync(join(directory, name))))

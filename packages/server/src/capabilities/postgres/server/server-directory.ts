@@ -26,7 +26,7 @@ import { join } from 'node:path';
 import { POLL_MS, STALL_MS } from '@synod/coordination/postgres/limits.ts';
 import { SEGMENT_BYTES, type WalTimeline } from '@synod/coordination/postgres/log/positions.ts';
 import type { FileMarks, PrimaryMark } from '@synod/coordination/postgres/roles/role-ports.ts';
-import { replaceFile, syncPath } from '@synod/network/files/durable-files.ts';
+import { closeToOthers, replaceFile, syncPath } from '@synod/network/files/durable-files.ts';
 import { SOCKET_PATH_BYTES_MAX } from '@synod/network/sockets/socket-address.ts';
 import { pollUntil, withTimeout } from '@synod/runtime/time/waiting.ts';
 import { spawnWatched } from '../../../host/watchdog.ts';
@@ -78,6 +78,8 @@ export class ServerDirectory implements FileMarks {
     this.close();
     this.programs = programs;
     this.makeDirectory(join(path, 'run'));
+    // Kubernetes opens a volume's files to the pod's group. PostgreSQL refuses such data, and the socket takes the members' role on trust.
+    for (const own of [this.data, join(path, 'run')]) if (existsSync(own)) closeToOthers(own);
     chmodSync(path, 0o755);
     this.descriptor = openSync(path, 'r');
     this.shortPath = HAS_DESCRIPTOR_PATHS ? `/proc/self/fd/${this.descriptor}` : path;

@@ -27,6 +27,14 @@ export type ServerParameters = Readonly<Record<string, string>>;
 /** As `binDirectory`: npm's build, also if the machine has another. */
 export const BUNDLED = 'npm';
 
+/** For a command with the flag `--postgres-bin`. Without the flag it follows the member's variable, which the image sets. */
+export function binDirectoryOfCommand(
+  given: string | undefined,
+  variables: NodeJS.ProcessEnv,
+): string | undefined {
+  return binDirectoryOf(given || (variables['ETCD_POSTGRES_BIN'] ?? ''), process.cwd());
+}
+
 export function binDirectoryOf(given: string, workingDirectory: string): string | undefined {
   if (given === '') return undefined;
   return given

@@ -18,7 +18,7 @@ import { callService, checkFormat, firstWord, report } from '../../../terminal/c
 import { EXIT_FAILED, EXIT_OK } from '../../../terminal/process/exit-codes.ts';
 import { shellWord } from '../../../terminal/process/help-layout.ts';
 import { ARCHIVE_CALLS, type ReadPiece } from '../backup/archive-service.ts';
-import { binDirectoryOf } from '../settings/settings.ts';
+import { binDirectoryOfCommand } from '../settings/settings.ts';
 import { PastDatabase, type PastOrder } from './past-database.ts';
 import { type PastSource, sourceAtMember, sourcesIn } from './past-sources.ts';
 import { reachOf, wayBackTo } from './way-back.ts';
@@ -59,8 +59,8 @@ export const undoPostgres = clientCommand({
       await keepOpen(context, {
         ...(await findWay(context)),
         choice: {
-          binDirectory: binDirectoryOf(flags['postgres-bin'], process.cwd()),
-          systemUser: flags['postgres-user'] || undefined,
+          binDirectory: binDirectoryOfCommand(flags['postgres-bin'], context.environment),
+          systemUser: flags['postgres-user'] || context.environment['ETCD_POSTGRES_USER'] || undefined,
         },
         interrupted: terminal.interrupted,
         progress: (doing) => terminal.error(`${doing}.\n`),
