@@ -1,35 +1,16 @@
 /**
  * Carries out deploy/containers/Containerfile without a container runtime, as far as that is possible: its stages become
- * directories, and the member of the last one is started. Not covered: the base image and the user.
+ * directories, and the member of the last one is started. The chart's drill covers the system, its PostgreSQL and the user.
  */
 import assert from 'node:assert/strict';
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
+import { readStages, type Stage, SYSTEM_STAGE } from '../packages/lab/drill/chart/containerfile.ts';
 import { root, run } from './installed-package.ts';
 
 const textOf = (path: string): string => readFileSync(join(root, path), 'utf8');
-
-interface Stage {
-  readonly name: string | undefined;
-  readonly steps: readonly (readonly [instruction: string, rest: string])[];
-}
-
-function stagesOf(containerfile: string): Stage[] {
-  const lines = containerfile
-    .replace(/^#.*\n/gm, '')
-    .replace(/\\\n/g, ' ')
-    .split('\n')
-    .filter((line) => line.trim() !== '');
-  const stages: { name: string | undefined; steps: [string, string][] }[] = [];
-  for (const line of lines) {
-    const [, instruction, rest] = /^([A-Z]+) +(.*)$/.exec(line)!;
-    if (instruction === 'FROM') stages.push({ name: / AS (\w+)$/.exec(rest!)?.[1], steps: [] });
-    else stages.at(-1)!.steps.push([instruction!, rest!]);
-  }
-  return stages;
-}
 
 /** Copies what the build may see. */
 function copyContext(to: string): void {
@@ -45,7 +26,7 @@ test('the image gets a member that starts, and no types or source maps', (contex
   context.after(() => rmSync(parent, { recursive: true, force: true }));
   const build = join(parent, 'context');
   copyContext(build);
-  const stages = stagesOf(textOf('deploy/containers/Containerfile'));
+  const stages = readStages().filter(({ name }) => name !== SYSTEM_STAGE);
   let image = '';
   for (const { name, steps } of stages) {
     image = join(parent, name ?? 'image');
@@ -62,8 +43,6 @@ test('the image gets a member that starts, and no types or source maps', (contex
   assert.match(run(parent, command, 'version'), /^synod \d/);
   assert.match(run(parent, command, 'start', '--help'), /--initial-cluster/);
   const home = dirname(dirname(command));
-  const programs = /ETCD_POSTGRES_BIN=(\S+)/.exec(textOf('deploy/containers/Containerfile'))![1]!;
-  assert.match(run(parent, join(image, programs, 'postgres'), '--version'), /PostgreSQL/);
   assert.deepEqual(
     globSync('dist/**', { cwd: home }).filter((path) => !/^dist$|^dist\/dashboard|\.js$/.test(path)),
     [],

@@ -11,7 +11,7 @@ import { installDebianPackages, isOnPath } from '../harness/install.ts';
 import { isolation, UNSHARE } from '../harness/namespaces.ts';
 import { removeData } from '../harness/remove-data.ts';
 import { installKubernetes } from './chart/control-plane.ts';
-import { buildImage } from './chart/image.ts';
+import { buildImages } from './chart/image.ts';
 import { writeEntrance } from './chart/shell.ts';
 import { DRILLS } from './drills/list.ts';
 import { DRILL_BUGS } from './plant.ts';
@@ -90,7 +90,7 @@ async function runDrill(name: string, protocol: string): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), `synod-drill-${shell ? name : protocol}-`));
   // PostgreSQL may run as another user.
   chmodSync(directory, 0o711);
-  if (chart) await buildImage(directory);
+  if (chart) await buildImages(directory);
   const startedMs = performance.now();
   const [program, ...words] = [
     ...prefix,

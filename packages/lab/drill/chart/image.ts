@@ -1,11 +1,13 @@
-/** Stands in for the image of deploy/containers/Containerfile. This machine's /usr is its base image. */
-import { cpSync, existsSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+/** Stands in for the images of deploy/containers/Containerfile, with one tag for each set of build arguments. */
+import { cpSync, existsSync, globSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { install } from '../../../server/src/capabilities/postgres/commands/install.ts';
 import { BUNDLE_VERSION } from '../../../server/src/capabilities/postgres/server/bundle.ts';
 import { buildPackage, installDebianPackages } from '../../harness/install.ts';
 import { shell } from '../../harness/namespaces.ts';
 import { CACHE, ROOT } from '../../harness/paths.ts';
+import { readStages, stepsOf, variablesOf } from './containerfile.ts';
+import { buildSystem } from './image-system.ts';
 
 export interface Image {
   /** From a path in the container to one on this machine. Parents come first. */
@@ -16,48 +18,71 @@ export interface Image {
   readonly userId: number;
 }
 
-const POSTGRES = join(CACHE, `postgres-${BUNDLE_VERSION}`);
+/** npm's PostgreSQL on this machine's /usr, as in the images up to Synod 0.12. */
+export const NPM_TAG = 'npm';
+export const OLD_MAJOR_TAG = 'postgres-18';
+/** Every other tag. */
+const USUAL_TAG = 'usual';
+/** Debian has no pgvector for version 19. */
+const BUILD_ARGUMENTS = {
+  [OLD_MAJOR_TAG]: { POSTGRES_MAJOR: '18', POSTGRES_EXTENSIONS: '' },
+  [USUAL_TAG]: { POSTGRES_OLD_MAJOR: '18', POSTGRES_EXTENSIONS: '' },
+};
+const NPM_POSTGRES = join(CACHE, `postgres-${BUNDLE_VERSION}`);
+/** The runtime adds files to /etc, so it cannot be one read-only mount. */
+const SYSTEM_PATHS = '{usr,bin,lib,lib64,etc/{passwd,group,alternatives,ld.so.cache,postgresql-common,ssl}}';
 
 /** Needs the network. Copies the package, because other tests build dist/ again. */
-export async function buildImage(directory: string): Promise<void> {
+export async function buildImages(directory: string): Promise<void> {
+  const images = join(directory, 'images');
+  cpSync(dirname(buildPackage()), join(images, 'dist'), { recursive: true });
+  cpSync(join(ROOT, 'package.json'), join(images, 'package.json'));
+  cpSync(process.execPath, join(images, 'local/bin/node'));
+  for (const [tag, buildArguments] of Object.entries(BUILD_ARGUMENTS)) {
+    const root = buildSystem(buildArguments);
+    mkdirSync(join(images, tag));
+    for (const path of globSync(SYSTEM_PATHS, { cwd: root })) link(join(root, path), join(images, tag, path));
+    shell(`cd '${images}'; cp -a '${root}/opt' ${tag}; cp -a '${root}/usr/local/bin' local`);
+  }
   installDebianPackages([[globSync('/usr/lib/*/libnss_wrapper.so').length > 0, 'libnss-wrapper']]);
-  if (!existsSync(POSTGRES)) await install(POSTGRES, {});
-  const image = join(directory, 'image');
-  cpSync(dirname(buildPackage()), join(image, 'dist'), { recursive: true });
-  cpSync(join(ROOT, 'package.json'), join(image, 'package.json'));
-  cpSync(process.execPath, join(image, 'local/bin/node'));
-  symlinkSync('/opt/synod/dist/synod.js', join(image, 'local/bin/synod'));
-  mkdirSync(join(image, 'etc'));
-  writeFileSync(join(image, 'etc/passwd'), 'synod:x:10001:10001::/var/lib/synod:/usr/sbin/nologin\n');
-  shell(`chmod -R a+rX '${image}'`);
+  if (!existsSync(NPM_POSTGRES)) await install(NPM_POSTGRES, {});
+  for (const path of globSync('{usr,bin,lib,lib64}', { cwd: '/' }))
+    link(`/${path}`, join(images, NPM_TAG, path));
+  cpSync(NPM_POSTGRES, join(images, NPM_TAG, 'opt/synod/postgres'), {
+    recursive: true,
+    verbatimSymlinks: true,
+  });
+  for (const tag of [NPM_TAG, ...Object.keys(BUILD_ARGUMENTS)]) {
+    const home = join(images, tag, 'opt/synod');
+    for (const name of ['dist', 'node_modules']) mkdirSync(join(home, name));
+    writeFileSync(join(home, 'package.json'), '');
+  }
+  shell(`chmod -R a+rX '${images}'`);
 }
 
-export function imageIn(directory: string): Image {
-  const image = join(directory, 'image');
-  const lines = readFileSync(join(ROOT, 'deploy/containers/Containerfile'), 'utf8').replaceAll('\\\n', '');
-  const last = (instruction: string): string =>
-    [...lines.matchAll(new RegExp(`^${instruction} (.*)`, 'gm'))].at(-1)![1]!;
-  const system = ['/usr', '/bin', '/lib', '/lib64'].filter(existsSync);
+/** @param reference as in a pod, such as `synod:0.13.0` */
+export function imageIn(directory: string, reference: string): Image {
+  const images = join(directory, 'images');
+  const tag = readdirSync(images).find((name) => reference.endsWith(`:${name}`)) ?? USUAL_TAG;
+  const system = [...globSync(SYSTEM_PATHS, { cwd: join(images, tag) }), 'opt/synod'];
+  const stage = readStages().at(-1)!;
+  const last = (instruction: string): string => stepsOf(stage, instruction).at(-1)!;
   return {
     mounts: {
-      ...Object.fromEntries(system.map((path) => [path, path])),
-      '/usr/local': join(image, 'local'),
-      '/etc/passwd': join(image, 'etc/passwd'),
-      '/opt/synod/package.json': join(image, 'package.json'),
-      '/opt/synod/dist': join(image, 'dist'),
+      ...Object.fromEntries(system.map((path) => [`/${path}`, join(images, tag, path)])),
+      '/usr/local': join(images, 'local'),
+      '/opt/synod/package.json': join(images, 'package.json'),
+      '/opt/synod/dist': join(images, 'dist'),
       '/opt/synod/node_modules': join(ROOT, 'node_modules'),
-      '/opt/synod/postgres': POSTGRES,
     },
-    variables: {
-      PATH: '/usr/local/bin:/usr/bin:/bin',
-      ...Object.fromEntries(
-        last('ENV')
-          .split(/ +/)
-          .map((pair) => pair.split('=')),
-      ),
-    },
+    variables: { PATH: '/usr/local/bin:/usr/bin:/bin', ...variablesOf(stage, 'ENV') },
     entrypoint: JSON.parse(last('ENTRYPOINT')),
     workingDirectory: last('WORKDIR'),
     userId: Number.parseInt(last('USER'), 10),
   };
+}
+
+function link(target: string, path: string): void {
+  mkdirSync(dirname(path), { recursive: true });
+  symlinkSync(target, path);
 }

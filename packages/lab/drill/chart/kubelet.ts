@@ -1,4 +1,4 @@
-/** Stands in for the scheduler and the kubelets of all nodes. It knows nothing of Synod but the image, which it runs under any name. */
+/** Stands in for the scheduler and the kubelets of all nodes. It knows nothing of Synod but its images. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Missing, PodInputs } from './pod-inputs.ts';
 import type { Service } from './pod-network.ts';

@@ -27,6 +27,7 @@ export interface ReleasePlan {
 }
 
 export const PATIENCE = { withinMs: 300_000, everyMs: 500 };
+const UNINSTALL_MS_MAX = 60_000;
 const SERVICE = `synod.${NAMESPACE}.svc`;
 /** It has no name in the image. */
 const USER_ID = 1_000_770_000;
@@ -36,6 +37,7 @@ export class Release {
   load!: Load;
   /** Undefined before the first check, and after a restore. */
   clusterId: string | undefined;
+  readonly podSecurityContext = { runAsUser: USER_ID, runAsGroup: 0, fsGroup: USER_ID };
   private readonly values: object;
 
   constructor(plan: ReleasePlan) {
@@ -45,7 +47,7 @@ export class Release {
       capabilities: ['postgres', 'queues', 'files', 'zookeeper'],
       settings: { 'files-reserve-bytes': 0 },
       zones: { enabled: true },
-      podSecurityContext: { runAsUser: USER_ID, runAsGroup: 0, fsGroup: USER_ID },
+      podSecurityContext: this.podSecurityContext,
     };
   }
 
@@ -66,10 +68,11 @@ export class Release {
   }
 
   /** As `kubectl exec`. */
-  async exec(pod: RunningPod, line: string): Promise<string> {
-    const running = promisify(execFile)(`${pod.files}.exec`, line.split(' '), { timeout: PATIENCE.withinMs });
+  async exec(pod: RunningPod, line: string | readonly string[]): Promise<string> {
+    const words = typeof line === 'string' ? line.split(' ') : line;
+    const running = promisify(execFile)(`${pod.files}.exec`, words, { timeout: PATIENCE.withinMs });
     const { stdout, stderr } = await running;
-    const entry = `${new Date().toISOString()} ${nameOf(pod)}$ ${line}\n${stderr}${stdout}\n`;
+    const entry = `${new Date().toISOString()} ${nameOf(pod)}$ ${words.join(' ')}\n${stderr}${stdout}\n`;
     appendFileSync(join(this.plan.directory, 'commands.log'), entry);
     return stdout;
   }
@@ -120,6 +123,31 @@ export class Release {
       assert.equal(clusterId, this.clusterId, `the cluster id of ${nameOf(pod)}`);
     }
     this.plan.say(`${replicas} members are healthy`);
+  }
+
+  /** An upgrade that replaces every pod. */
+  async roll(changes: object): Promise<void> {
+    const [before, secrets] = [this.pods, await this.secrets()];
+    let readyCountMin = before.length;
+    const watching = setInterval(() => {
+      readyCountMin = Math.min(readyCountMin, this.pods.filter(({ isReady }) => isReady).length);
+    }, 20);
+    await this.helm('upgrade', changes);
+    await this.settle(before.length);
+    clearInterval(watching);
+    assert.ok(!before.some((pod) => this.pods.includes(pod)), 'a pod was not replaced');
+    assert.equal(before.length - readyCountMin, 1, 'the most pods that were down at once');
+    assert.deepEqual(await this.secrets(), secrets);
+  }
+
+  /** Also stops the load, and deletes the members' volumes. */
+  async uninstall(): Promise<void> {
+    this.plan.say('$ helm uninstall');
+    await this.plan.plane.helm('uninstall synod');
+    await until('all pods have ended', () => this.pods.length === 0, { withinMs: UNINSTALL_MS_MAX });
+    await this.load.stop();
+    await this.kubectl('delete pvc --selector=app.kubernetes.io/instance=synod');
+    this.clusterId = undefined;
   }
 
   /** Resolves when every store has acknowledged some more writes. The load goes on. */

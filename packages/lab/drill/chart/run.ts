@@ -20,7 +20,14 @@ try {
   const plane = await ControlPlane.start(directory);
   const network = new PodNetwork();
   const onFault = isShell ? (error: unknown) => say(String(error)) : fail;
-  const kubelet = new Kubelet({ plane, network, image: imageIn(directory), directory, say, onFault });
+  const kubelet = new Kubelet({
+    plane,
+    network,
+    imageOf: (reference) => imageIn(directory, reference),
+    directory,
+    say,
+    onFault,
+  });
   kubelet.run().catch(fail);
   if (isShell) console.log(usage(directory));
   else {

@@ -15,7 +15,7 @@ import { checkImplemented, type Pod, type Probe } from './pod-spec.ts';
 export interface PodParts {
   readonly plane: ControlPlane;
   readonly network: PodNetwork;
-  readonly image: Image;
+  imageOf(reference: string): Image;
   readonly directory: string;
   say(line: string): void;
   /** A container has crashed, failed a probe or outlasted its grace period, or a pod cannot be run. */
@@ -36,6 +36,7 @@ export class RunningPod {
   /** The last result of the readiness probe, also while the pod terminates. */
   isReady = false;
   private readonly around: PodParts;
+  private readonly image: Image;
   private readonly inputs: PodInputs;
   private readonly ending = new AbortController();
   private container: RunningContainer | undefined;
@@ -46,6 +47,7 @@ export class RunningPod {
   constructor(pod: Pod, around: PodParts) {
     this.pod = pod;
     this.around = around;
+    this.image = around.imageOf(pod.spec.containers[0].image);
     this.inputs = new PodInputs(around.plane, pod, around.directory);
     this.files = join(around.directory, 'pods', pod.metadata.namespace, pod.metadata.name);
     mkdirSync(dirname(this.files), { recursive: true });
@@ -121,7 +123,8 @@ export class RunningPod {
 
   private async mounts(): Promise<Mount[]> {
     const { containers, volumes = [] } = this.pod.spec;
-    const { image, network } = this.around;
+    const { image } = this;
+    const { network } = this.around;
     const mounts: Mount[] = Object.entries({ ...image.mounts, ...network.resolverFiles }).map(
       ([target, source]) => ({ source, target }),
     );
@@ -141,7 +144,8 @@ export class RunningPod {
 
   private async plan(mounts: readonly Mount[]): Promise<ContainerPlan> {
     const { metadata, spec } = this.pod;
-    const { image, network } = this.around;
+    const { image } = this;
+    const { network } = this.around;
     const { command = image.entrypoint, args = [], securityContext } = spec.containers[0];
     const { runAsUser = image.userId, runAsGroup, fsGroup } = { ...spec.securityContext, ...securityContext };
     // A user that the image does not know is in root's group.

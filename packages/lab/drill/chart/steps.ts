@@ -4,11 +4,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '@synod/network/test/until.ts';
 import { DEAD_LETTERS } from '../../harness/stores/messages.ts';
 import { pausesOf } from '../site.ts';
+import { NPM_TAG } from './image.ts';
+import { changeModes, killPostgres, leaveNpmBuild, undoDrop, upgradeMajor } from './postgres-steps.ts';
 import { nameOf, Release, type ReleasePlan } from './release.ts';
 
 /** So long pod 0 stays empty and alone. */
 const ALONE_MS = 40_000;
-const UNINSTALL_MS_MAX = 60_000;
 const BACKUPS_CLAIM = {
   apiVersion: 'v1',
   kind: 'PersistentVolumeClaim',
@@ -19,13 +20,17 @@ const BACKUPS_CLAIM = {
 /** Each leaves the cluster settled. */
 const STEPS: Readonly<Record<string, (release: Release) => Promise<void>>> = {
   install,
+  'from npm’s PostgreSQL to the image’s': leaveNpmBuild,
+  'Kubernetes changes the volumes’ modes': changeModes,
+  'undo postgres': undoDrop,
+  'PostgreSQL is killed': killPostgres,
   'grow to five': (release) => resize(release, 5),
   'shrink to three': (release) => resize(release, 3),
-  upgrade: (release) => roll(release, { image: { tag: 'next' } }),
   'all addresses change': changeAddresses,
   'pod 0 loses its volume': loseFirstVolume,
   'a removed member returns': returnRemoved,
   'uninstall and restore': restore,
+  'a major upgrade of PostgreSQL': upgradeMajor,
 };
 
 export async function drillChart(plan: ReleasePlan): Promise<void> {
@@ -41,7 +46,7 @@ export async function drillChart(plan: ReleasePlan): Promise<void> {
 
 async function install(release: Release): Promise<void> {
   // No pod can start, so Kubernetes gives the correction to only one.
-  await release.helm('install', { replicas: 3, existingSecret: 'mistyped' });
+  await release.helm('install', { replicas: 3, image: { tag: NPM_TAG }, existingSecret: 'mistyped' });
   await until('the pods exist', () => release.pods.length === 3);
   await release.helm('upgrade', { existingSecret: '' });
   await release.settle(3);
@@ -56,21 +61,6 @@ async function resize(release: Release, replicas: number): Promise<void> {
     staying.every((pod) => release.pods.includes(pod)),
     'a change of replicas has replaced a pod',
   );
-}
-
-/** An upgrade that replaces every pod. */
-async function roll(release: Release, changes: object): Promise<void> {
-  const [before, secrets] = [release.pods, await release.secrets()];
-  let readyCountMin = before.length;
-  const watching = setInterval(() => {
-    readyCountMin = Math.min(readyCountMin, release.pods.filter(({ isReady }) => isReady).length);
-  }, 20);
-  await release.helm('upgrade', changes);
-  await release.settle(before.length);
-  clearInterval(watching);
-  assert.ok(!before.some((pod) => release.pods.includes(pod)), 'a pod was not replaced');
-  assert.equal(before.length - readyCountMin, 1, 'the most pods that were down at once');
-  assert.deepEqual(await release.secrets(), secrets);
 }
 
 async function changeAddresses(release: Release): Promise<void> {
@@ -109,17 +99,12 @@ async function returnRemoved(release: Release): Promise<void> {
 async function restore(release: Release): Promise<void> {
   const sinceMs = performance.now();
   await release.kubectl('create --filename=-', JSON.stringify(BACKUPS_CLAIM));
-  await roll(release, { replicas: 4, backups: { existingClaim: 'backups', target: '/mnt/backups' } });
+  await release.roll({ replicas: 4, backups: { existingClaim: 'backups', target: '/mnt/backups' } });
   await release.untilBackedUp();
+  await release.exec(release.pods[0]!, 'synod backup rehearse /mnt/backups');
   await release.work();
 
-  release.plan.say('$ helm uninstall');
-  await release.plan.plane.helm('uninstall synod');
-  await until('all pods have ended', () => release.pods.length === 0, { withinMs: UNINSTALL_MS_MAX });
-  await release.load.stop();
-  await release.kubectl('delete pvc --selector=app.kubernetes.io/instance=synod');
-
-  release.clusterId = undefined;
+  await release.uninstall();
   await release.helm('install', { replicas: 3, restore: { target: '/mnt/backups' } });
   await release.settle(3);
   await release.compare(undefined, (store) => ({ sinceMs, isEndOfLog: store !== DEAD_LETTERS }));
