@@ -31,7 +31,7 @@ spec:
     - { name: peers, port: 2380 }
     - { name: clients, port: 2379 }
 ---
-# For clients: selects ready members.
+# For clients: selects ready members. Some clouds refuse a load balancer with TCP and UDP, so give one a Service of its own, without `dns`.
 apiVersion: v1
 kind: Service
 metadata:
@@ -58,6 +58,8 @@ metadata:
   labels: { app.kubernetes.io/name: synod }
 spec:
   maxUnavailable: 1
+  # Otherwise two pods that crash would keep each other on their nodes.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: { app.kubernetes.io/name: synod }
 ---

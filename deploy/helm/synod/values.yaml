@@ -1,4 +1,5 @@
-# docs/operate/kubernetes.md explains these values.
+# docs/operate/kubernetes.md explains these values. A value that you leave empty has its default.
+# Only in resources and podSecurityContext, null removes the default.
 
 # The number of members, from 1 to 7. 0 stops the cluster, and keeps its members and data.
 replicas: 3
@@ -11,27 +12,54 @@ capabilities: []
 
 # Flags of `synod start` for every member, such as `quota-backend-bytes: 8GiB`.
 settings: {}
+# The same, without the check of names and values. For a flag that only your image knows.
+uncheckedSettings: {}
+
+# The objects are named RELEASE-synod, or RELEASE if that contains synod. Neither value can change after the install.
+# Replaces `synod` in that rule.
+nameOverride: ""
+# The whole name.
+fullnameOverride: ""
+
+# For all objects of the chart, and for the pods.
+commonLabels: {}
+# For all objects of the chart.
+commonAnnotations: {}
 
 image:
+  # Goes before the repository, such as registry.example.com.
+  registry: ""
   # Build the image from deploy/containers/Containerfile.
   repository: synod
   # Default: the chart's appVersion.
   tag: ""
+  # Such as sha256:0123…. It decides which image runs, whatever the tag.
+  digest: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
 
 # Your own Secret, with the keys `cluster.key` and, if you like, `root-password`. Default: the members create a key.
 existingSecret: ""
 
+tls:
+  # Secrets of the type kubernetes.io/tls. Every client port serves their certificates for their names.
+  secrets: []
+
+# Kubernetes cannot change these in a StatefulSet. See "Grow the volumes" in docs/operate/kubernetes.md.
 storage:
   # For each member.
   size: 50Gi
   # Default: the default storage class.
   className: ""
+  labels: {}
+  annotations: {}
 
 resources:
   requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 2Gi }
+
+# The size of /dev/shm, for PostgreSQL's parallel queries.
+sharedMemory: 256Mi
 
 # false lets members share a node, as a trial on one node needs.
 onePerNode: true
@@ -75,22 +103,69 @@ monitoring:
 
 service:
   type: ClusterIP
+  labels: {}
   annotations: {}
   # Further names and addresses for the certificates, such as a load balancer's.
   hosts: []
   # Such as those of namespaces: [{ name: shop, port: 2479 }].
   extraPorts: []
+  # By the name of the port, such as { clients: 32379 }. Default: Kubernetes chooses.
+  nodePorts: {}
+  # As in a Service. Each counts only for the types that have it.
+  loadBalancerSourceRanges: []
+  loadBalancerClass: ""
+  loadBalancerIP: ""
+  externalTrafficPolicy: ""
+  ipFamilyPolicy: ""
+  # true keeps the UDP ports in a load balancer, which some clouds refuse. false moves them to the Service NAME-dns.
+  # Default: false, unless Helm finds that the load balancer already works with both protocols.
+  mixProtocols: ""
+  # The Service NAME-dns.
+  dns:
+    # LoadBalancer makes a second one, for UDP alone, with the class and the source ranges of the first.
+    type: ClusterIP
+    # Default for a load balancer: service.annotations.
+    annotations: {}
+    loadBalancerIP: ""
+
+networkPolicy:
+  # Lets only the members reach each other's ports, and others only the ports for clients.
+  enabled: false
+  # Who may reach the ports for clients, as `from` in a NetworkPolicy. Default: everybody.
+  from: []
 
 clusterDomain: cluster.local
 
 serviceAccount:
+  # false uses an account that exists.
+  create: true
+  # Default: the name of the other objects.
+  name: ""
   annotations: {}
+
+rbac:
+  # false leaves the roles to you. The members do not start without those in templates/rights.yaml.
+  create: true
+
+podDisruptionBudget:
+  # A drain takes one ready member at a time. It may always take one that is not ready.
+  enabled: true
 
 # Any user id works. On OpenShift the chart leaves the three ids out.
 podSecurityContext:
   runAsUser: 10001
   runAsGroup: 10001
   fsGroup: 10001
+
+# Overrides fields of the member's context, which drops all capabilities and has a read-only root.
+containerSecurityContext: {}
+
+# Override fields of the probes, such as failureThreshold.
+livenessProbe: {}
+readinessProbe: {}
+
+# As in a StatefulSet, such as { type: OnDelete }.
+updateStrategy: {}
 
 # A pod that must stop waits until the others can do without it. A member that leaves first hands over its data.
 terminationGracePeriodSeconds: 3600
@@ -99,7 +174,24 @@ podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
 tolerations: []
+# onePerNode adds its rule to yours.
+affinity: {}
+# One without a labelSelector gets that of the members. One for zones replaces that of zones.enabled.
+topologySpreadConstraints: []
 priorityClassName: ""
+schedulerName: ""
+runtimeClassName: ""
+dnsConfig: {}
+hostAliases: []
+
+# A container without an image or a securityContext gets the member's. The member's volume is named `data`.
+initContainers: []
+extraContainers: []
+
 extraEnv: []
+extraEnvFrom: []
 extraVolumes: []
 extraVolumeMounts: []
+
+# Further objects, such as a Certificate of cert-manager. They may use templates.
+extraObjects: []

@@ -1,32 +1,61 @@
 {{/* Of the StatefulSet, which allows 52 characters. The members derive the names of the Service and the Secrets from it. */}}
 {{- define "synod.name" -}}
-{{- ternary .Release.Name (print .Release.Name "-synod") (contains "synod" .Release.Name) | replace "." "-" | trunc 52 | trimAll "-" -}}
+{{- $word := .Values.nameOverride | default "synod" }}
+{{- $usual := ternary .Release.Name (print .Release.Name "-" $word) (contains $word .Release.Name) }}
+{{- .Values.fullnameOverride | default $usual | replace "." "-" | trunc 52 | trimAll "-" -}}
 {{- end }}
 
+{{/* Kubernetes cannot change it in a StatefulSet. The alias of a subchart keeps two clusters of one release apart. */}}
 {{- define "synod.selector" -}}
-app.kubernetes.io/name: synod
+app.kubernetes.io/name: {{ .Values.nameOverride | default (empty .Values.fullnameOverride | ternary "synod" .Chart.Name) | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
-{{/* Takes the context, the suffix of the name, and perhaps further labels. */}}
+{{/* Takes the context, the suffix of the name, and perhaps further labels and annotations. */}}
 {{- define "synod.metadata" -}}
-{{- $ := first . -}}
-name: {{ include "synod.name" $ }}{{ index . 1 }}
+{{- $ := first . }}
+{{- $given := concat . (list dict dict) -}}
+name: {{ print (include "synod.name" $) (index . 1) | quote }}
 namespace: {{ $.Release.Namespace | quote }}
-labels:
-  {{- include "synod.selector" $ | nindent 2 }}
-  app.kubernetes.io/managed-by: {{ $.Release.Service }}
-  {{- range slice . 2 }}{{ with . }}{{ toYaml . | nindent 2 }}{{ end }}{{ end }}
+{{ include "synod.marks" (list $ (index $given 2) (index $given 3)) }}
+{{- end }}
+
+{{/* Takes the context, and an object's own labels and annotations. */}}
+{{- define "synod.marks" -}}
+{{- $ := first . -}}
+labels: {{- merge (include "synod.selector" $ | fromYaml) (dict "app.kubernetes.io/managed-by" $.Release.Service) (index . 1) $.Values.commonLabels | toYaml | nindent 2 }}
+{{- with merge (dict) (index . 2) $.Values.commonAnnotations }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{- define "synod.serviceAccount" -}}
+{{- .Values.serviceAccount.name | default (include "synod.name" .) | quote -}}
+{{- end }}
+
+{{- define "synod.image" -}}
+{{- with .Values.image }}
+{{- with .registry }}{{ trimSuffix "/" . }}/{{ end }}{{ .repository }}
+{{- if or .tag (not .digest) }}:{{ .tag | default $.Chart.AppVersion }}{{ end }}
+{{- with .digest }}@{{ trimPrefix "@" . }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* The release that the image's tag names, or else the chart's. */}}
+{{- define "synod.imageRelease" -}}
+{{- regexFind "^(0|[1-9][0-9]{0,2})(\\.(0|[1-9][0-9]*)){2}" (trimPrefix "v" .Values.image.tag) | default .Chart.AppVersion -}}
 {{- end }}
 
 {{/* Kubernetes writes 50GiB as 50Gi. */}}
-{{- define "synod.storageSize" -}}
-{{- regexReplaceAll "[ \u00a0]|B$" .Values.storage.size "" -}}
+{{- define "synod.size" -}}
+{{- regexReplaceAll "[ \u00a0]|B$" . "" -}}
 {{- end }}
 
-{{/* Helm reads every number as a float, and would print 8589934592 with an exponent. */}}
-{{- define "synod.text" -}}
-{{- if kindIs "string" . }}{{ . }}{{ else }}{{ toJson . }}{{ end -}}
+{{/* What Kubernetes cannot change in the claims' template, as a line. */}}
+{{- define "synod.storage" -}}
+{{- with .Values.storage }}
+{{- list (include "synod.size" .size) .className (and (or .labels .annotations) (pick . "labels" "annotations" | toJson)) | compact | join " " }}
+{{- end }}
 {{- end }}
 
 {{/* The ports for clients, as a list. */}}
@@ -50,7 +79,7 @@ labels:
 {{- $service := printf "%s.%s.svc" $name .Release.Namespace }}
 {{- $peers := printf "%s-peers.%s.svc" $name .Release.Namespace }}
 {{- $hosts := list $name (trimSuffix ".svc" $service) $service (print $service "." .Values.clusterDomain) (print "*." $peers "." .Values.clusterDomain) }}
-statefulset: {{ $name }}
+statefulset: {{ quote $name }}
 addresses: {{ $name }}-{n}.{{ $peers }}
 data-dir: /var/lib/synod/data
 consensus: {{ .Values.protocol }}
@@ -61,6 +90,10 @@ with: {{ join "," . }}
 {{- if .Values.existingSecret }}
 cluster-key: /etc/synod/secret/cluster.key
 root-password-file: /etc/synod/secret/root-password
+{{- end }}
+{{- with .Values.tls.secrets | uniq }}
+cert-file: /etc/synod/tls/{{ join "/tls.crt,/etc/synod/tls/" . }}/tls.crt
+key-file: /etc/synod/tls/{{ join "/tls.key,/etc/synod/tls/" . }}/tls.key
 {{- end }}
 {{- with .Values.backups }}{{ if .target }}
 backup-target: {{ quote .target }}

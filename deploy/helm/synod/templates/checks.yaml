@@ -1,16 +1,20 @@
 {{- /* Refuses what the schema cannot see. It renders nothing. */}}
+{{- include "synod.normalize" . }}
 {{- $name := include "synod.name" . }}
 {{- if not (regexMatch "^[a-z]" $name) }}
 {{- fail "The name of the release must begin with a letter, because it names a Service." }}
 {{- end }}
 
-{{- $given := include "synod.flags" . | fromYaml }}
-{{- range $setting, $_ := .Values.settings }}
-{{- if not (regexMatch "^[a-z][a-z0-9-]*$" $setting) }}
-{{- fail (printf "settings.%s is not the name of a flag. Write it as in quota-backend-bytes, without leading hyphens." $setting) }}
-{{- else if or (hasKey $given $setting) (regexMatch "^(name|size|with|zone.*|base-port|wal-dir|restore.*|as-copy|backup|backup-target|cluster-key|initial-.*)$" $setting) }}
-{{- fail (printf "settings.%s cannot be set, because the chart sets that flag from its other values. See values.yaml." $setting) }}
+{{- if and .Values.tls.secrets (semverCompare "<0.13.0" (include "synod.imageRelease" .)) }}
+{{- fail (printf "tls.secrets needs release 0.13.0 or later, and image.tag is %s. Upgrade the image first." .Values.image.tag) }}
 {{- end }}
+{{- if regexMatch "[:@][^/]*$" .Values.image.repository }}
+{{- if not (and (hasSuffix "@sha256" .Values.image.repository) (not .Values.image.digest)) }}
+{{- fail "image.repository ends in a tag or a digest. Move that to image.tag or image.digest." }}
+{{- end }}
+{{- end }}
+{{- if and (not .Values.serviceAccount.create) (not .Values.serviceAccount.name) }}
+{{- fail "serviceAccount.create is false, so serviceAccount.name must name the account to use." }}
 {{- end }}
 
 {{- range $key := list "backups" "restore" }}
@@ -40,9 +44,20 @@
 {{- if and $protocol (ne $protocol .Values.protocol) (not $isAsBefore) (not .Values.restore.target) }}
 {{- fail (printf "protocol must be %s, which the cluster runs. Only a restore changes it." $protocol) }}
 {{- end }}
-{{- with $running }}
+{{- if and .Release.IsUpgrade (not $running) }}
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
 {{- $was := .metadata.annotations | default dict }}
-{{- $storage := print (include "synod.storageSize" $) " " $.Values.storage.className | trim }}
+{{- if and (hasKey $was "synod/storage") (eq (get $was "meta.helm.sh/release-name") $.Release.Name) (eq (get $was "synod/chart" | default "synod") $.Chart.Name) }}
+{{- fail (printf "nameOverride and fullnameOverride would rename %s to %s, which would be a new, empty cluster. Set them as they were. For another name, restore a backup into a new release." .metadata.name $name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- with $running }}
+{{- if ne (toJson .spec.selector.matchLabels) (include "synod.selector" $ | fromYaml | toJson) }}
+{{- fail (printf "nameOverride and fullnameOverride would change the selector %s, which Kubernetes forbids in a StatefulSet. Set them as they were." (toJson .spec.selector.matchLabels)) }}
+{{- end }}
+{{- $was := .metadata.annotations | default dict }}
+{{- $storage := include "synod.storage" $ }}
 {{- if ne (get $was "synod/storage" | default $storage) $storage }}
 {{- fail (printf "storage was %q, and Kubernetes cannot change it in a StatefulSet. Run `kubectl delete statefulset %s --cascade=orphan`, which keeps the pods, and upgrade again. See \"Grow the volumes\" in docs/operate/kubernetes.md." (get $was "synod/storage") $name) }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "synod.normalize" . }}
 {{- $name := include "synod.name" . }}
 {{- $labels := .Values.monitoring.labels }}
 {{- if .Values.monitoring.podMonitor }}

@@ -1,11 +1,14 @@
+{{- include "synod.normalize" . }}
 {{- $name := include "synod.name" . }}
+{{- if .Values.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  {{- include "synod.metadata" (list . "") | nindent 2 }}
-  {{- with .Values.serviceAccount.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
-  {{- end }}
+  name: {{ include "synod.serviceAccount" . }}
+  namespace: {{ quote .Release.Namespace }}
+  {{- include "synod.marks" (list . dict .Values.serviceAccount.annotations) | nindent 2 }}
+{{- end }}
+{{- if .Values.rbac.create }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -32,7 +35,7 @@ metadata:
   {{- include "synod.metadata" (list . "") | nindent 2 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }} }
 subjects:
-  - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }} }
+  - { kind: ServiceAccount, name: {{ include "synod.serviceAccount" . }}, namespace: {{ quote .Release.Namespace }} }
 {{- if .Values.zones.enabled }}
 {{- $role := printf "%s:%s" .Release.Namespace $name | quote }}
 ---
@@ -40,6 +43,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ $role }}
+  {{- include "synod.marks" (list . dict dict) | nindent 2 }}
 rules:
   - { apiGroups: [""], resources: [nodes], verbs: [get] }
 ---
@@ -47,7 +51,9 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: {{ $role }}
+  {{- include "synod.marks" (list . dict dict) | nindent 2 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $role }} }
 subjects:
-  - { kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }} }
+  - { kind: ServiceAccount, name: {{ include "synod.serviceAccount" . }}, namespace: {{ quote .Release.Namespace }} }
+{{- end }}
 {{- end }}

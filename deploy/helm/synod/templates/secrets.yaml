@@ -1,12 +1,11 @@
 {{- /* The members fill both Secrets. So no rendering has a secret, and every rendering is the same. */}}
+{{- include "synod.normalize" . }}
 {{- if not .Values.existingSecret }}
 apiVersion: v1
 kind: Secret
 metadata:
-  {{- include "synod.metadata" (list . "-key") | nindent 2 }}
-  annotations:
-    # A restore needs cluster.key.
-    helm.sh/resource-policy: keep
+  {{- /* A restore needs cluster.key. */}}
+  {{- include "synod.metadata" (list . "-key" dict (dict "helm.sh/resource-policy" "keep")) | nindent 2 }}
 ---
 {{- end }}
 apiVersion: v1

@@ -1,68 +1,19 @@
 /** The chart against helm and a real API server. No pod runs: `npm run drill -- --chart` does that. `chart.test.ts` starts this. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { parse, parseAllDocuments } from 'yaml';
-import { CHART, ControlPlane } from '../../drill/chart/control-plane.ts';
+import { eventually } from '@synod/network/test/until.ts';
+import { parse, parseAllDocuments, stringify } from 'yaml';
+import { CHART, ControlPlane, NAMESPACE } from '../../drill/chart/control-plane.ts';
 import { ROOT } from '../../harness/paths.ts';
+import { EVERYTHING, GOOD_VALUES, SPELLINGS, WRONG_VALUES } from './chart-values.ts';
 
 const DEFAULTS = parse(readFileSync(join(CHART, 'values.yaml'), 'utf8'));
-const EVERYTHING = {
-  replicas: 5,
-  protocol: 'paxos',
-  capabilities: ['postgres', 'queues', 'files', 'zookeeper'],
-  settings: { 'quota-backend-bytes': 8_589_934_592, 'files-reserve-bytes': 0, 'sqs-allow-unsigned': false },
-  image: { repository: 'example.com/synod', tag: 'next', pullPolicy: 'Always', pullSecrets: ['registry'] },
-  existingSecret: 'own',
-  storage: { size: '1Ti', className: 'fast' },
-  resources: { requests: { cpu: 2, memory: '4Gi' }, limits: { memory: '4Gi' } },
-  onePerNode: false,
-  zones: { enabled: true },
-  backups: {
-    ...{ target: '/mnt/backups/new', interval: '1h30m', keep: 'last=4,daily=7', encrypt: true },
-    ...{ existingClaim: 'backups', existingSecret: 's3' },
-  },
-  restore: { target: 's3://backups/old', backup: 'yesterday', asCopy: true, keySecret: 'old-key' },
-  monitoring: { podMonitor: true, rules: true, dashboard: true, labels: { release: 'prometheus' } },
-  service: {
-    ...{ type: 'LoadBalancer', annotations: { team: 'data' }, hosts: ['synod.example.com', '192.0.2.1'] },
-    extraPorts: [{ name: 'shop', port: 2479 }],
-  },
-  clusterDomain: 'example.internal',
-  serviceAccount: { annotations: { team: 'data' } },
-  podSecurityContext: { runAsUser: 1_000_770_000, runAsGroup: 0, fsGroup: 1_000_770_000 },
-  terminationGracePeriodSeconds: 7_200,
-  podAnnotations: { team: 'data' },
-  podLabels: { team: 'data' },
-  nodeSelector: { disk: 'fast' },
-  tolerations: [{ key: 'dedicated', operator: 'Exists' }],
-  priorityClassName: 'system-cluster-critical',
-  extraEnv: [{ name: 'TZ', value: 'UTC' }],
-  extraVolumes: [{ name: 'scratch', emptyDir: {} }],
-  extraVolumeMounts: [{ name: 'scratch', mountPath: '/mnt/scratch' }],
-};
-const GOOD_VALUES = {
-  'the defaults': {},
-  'every option': EVERYTHING,
-  'another user id': { podSecurityContext: EVERYTHING.podSecurityContext },
-  'no user id': { podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: null } },
-  'no replicas': { replicas: 0 },
-};
-/** Each is for `--set`. The refusal must name the value before the `=`. */
-const WRONG_VALUES = [
-  ...['replicas=8', 'replicas=-1', 'replicas=three', 'replica=3', 'protocol=zab'],
-  ...['capabilities={kafka}', 'capabilities=postgres', 'image.repository=', 'image.pullPolicy=Sometimes'],
-  ...['settings.data-dir=/data', 'settings.--metrics=basic', 'settings.initial-cluster=a'],
-  ...['storage.size=50GB', 'storage.class=fast', 'resources.limits.memory=2GB', 'zones.enabled=yes'],
-  ...['backups.target=backups', 'backups.target=/mnt/backups', 'backups.interval=daily'],
-  ...['restore.target=/mnt/old', 'restore.backup=yesterday', 'restore.asCopy=true', 'monitoring.rules=true'],
-  ...['existingSecret=My_Secret', 'podSecurityContext.runAsUser=0', 'service.type=Ingress'],
-  'terminationGracePeriodSeconds=30',
-];
 
 const plane = await ControlPlane.start(process.cwd());
 for (const kind of ['PodMonitor', 'PrometheusRule']) await defineStub(kind);
+await plane.call('POST /apis/node.k8s.io/v1/runtimeclasses', { metadata: { name: 'own' }, handler: 'own' });
 
 const helm = (line: string, values: object) => plane.helm(`${line} --values=-`, JSON.stringify(values));
 const render = (values: object) => helm(`template synod ${CHART}`, values);
@@ -79,6 +30,142 @@ for (const [title, values] of Object.entries(GOOD_VALUES))
     await assertAccepted(rendered);
   });
 
+for (const [title, [written, plain]] of Object.entries(SPELLINGS))
+  test(`the chart takes ${title}`, async () => assert.equal(await render(written), await render(plain)));
+
+test('a value that is left empty has its default', async () => {
+  const { resources, podSecurityContext, ...others } = DEFAULTS;
+  const expected = await render({});
+  for (const depth of [1, 2, 3]) assert.equal(await render(emptied(others, depth)), expected);
+  await assertAccepted(await render(emptied(DEFAULTS, 1)));
+});
+
+test('two aliases of the chart in a parent chart keep apart', async () => {
+  cpSync(CHART, 'parent/charts/synod', { recursive: true, dereference: true });
+  const dependencies = ['a', 'b', 'c'].map((alias) => ({
+    name: 'synod',
+    version: '*',
+    alias,
+    condition: `${alias}.enabled`,
+  }));
+  writeFileSync(
+    'parent/Chart.yaml',
+    stringify({ apiVersion: 'v2', name: 'parent', version: '1.0.0', dependencies }),
+  );
+  const values = {
+    global: { any: 1 },
+    a: { enabled: true, backups: null },
+    b: { fullnameOverride: 'b' },
+    c: { enabled: false },
+  };
+  const sets = objectsIn(await helm('template shop parent', values), 'StatefulSet');
+  assert.deepEqual(
+    sets.map(({ metadata, spec }) => [metadata.name, spec.selector.matchLabels['app.kubernetes.io/name']]),
+    [
+      ['shop-synod', 'synod'],
+      ['b', 'b'],
+    ],
+  );
+});
+
+test('the options reach the pod', async () => {
+  const [{ spec }] = objectsIn(await render({ ...EVERYTHING, onePerNode: true }), 'StatefulSet');
+  const { containers, initContainers, affinity, topologySpreadConstraints, volumes } = spec.template.spec;
+  const [{ image, args, volumeMounts, securityContext }] = containers;
+  assert.equal(image, `example.com/data/synod:next@${EVERYTHING.image.digest}`);
+  assert.equal(securityContext.readOnlyRootFilesystem, false);
+  assert.partialDeepStrictEqual(initContainers, [{ image, securityContext }]);
+  assert.partialDeepStrictEqual(affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution, [
+    { topologyKey: 'rack' },
+    { topologyKey: 'kubernetes.io/hostname' },
+  ]);
+  assert.partialDeepStrictEqual(topologySpreadConstraints, [{ maxSkew: 2, labelSelector: spec.selector }]);
+  assert.partialDeepStrictEqual(args, [
+    '--cert-file=/etc/synod/tls/shop.example.com/tls.crt,/etc/synod/tls/files/tls.crt',
+    '--key-file=/etc/synod/tls/shop.example.com/tls.key,/etc/synod/tls/files/tls.key',
+    '--of-my-fork=1',
+  ]);
+  assert.partialDeepStrictEqual(volumeMounts, [{ name: 'synod-tls-1', mountPath: '/etc/synod/tls/files' }]);
+  assert.partialDeepStrictEqual(volumes, [
+    { name: 'synod-tls-1', secret: { secretName: 'files', optional: true } },
+  ]);
+});
+
+test('a load balancer has one protocol, and both have the source ranges', async () => {
+  const balancers = objectsIn(await render(EVERYTHING), 'Service').filter(
+    ({ spec }) => spec.type === 'LoadBalancer',
+  );
+  assert.deepEqual(
+    balancers.map(({ spec }) => [protocolsOf(spec), spec.loadBalancerSourceRanges]),
+    [
+      ['TCP', ['192.0.2.0/24']],
+      ['UDP', ['192.0.2.0/24']],
+    ],
+  );
+});
+
+test('an upgrade keeps UDP in a load balancer that works with it, and else moves it', async () => {
+  const protocolsAfter = async (options: string) => {
+    await plane.helm(`upgrade --install outside ${CHART} --set=service.type=LoadBalancer${options}`);
+    const { items } = JSON.parse(
+      await plane.kubectl('get services --selector=app.kubernetes.io/instance=outside --output=json'),
+    );
+    // The last is the Service for peers.
+    return items.slice(0, -1).map(({ spec }: { spec: ServiceSpec }) => protocolsOf(spec));
+  };
+  assert.deepEqual(await protocolsAfter(',service.mixProtocols=true'), ['TCP,UDP']);
+  assert.deepEqual(await protocolsAfter(''), ['TCP', 'TCP,UDP']);
+  await protocolsAfter(',service.mixProtocols=true');
+  await plane.call(`PATCH /api/v1/namespaces/${NAMESPACE}/services/outside-synod/status`, {
+    status: { loadBalancer: { ingress: [{ ip: '192.0.2.7' }] } },
+  });
+  assert.deepEqual(await protocolsAfter(''), ['TCP,UDP']);
+  assert.deepEqual(await protocolsAfter(',service.mixProtocols=false'), ['TCP', 'TCP,UDP']);
+});
+
+test('an upgrade that reuses the values of a chart with fewer values restarts no pod', async () => {
+  cpSync(CHART, 'former', { recursive: true, dereference: true });
+  const { replicas, resources, podSecurityContext } = DEFAULTS;
+  writeFileSync(
+    'former/values.yaml',
+    stringify({ replicas, resources, podSecurityContext, service: { type: 'ClusterIP' } }),
+  );
+  await plane.helm('install reused former');
+  await plane.helm(`upgrade reused ${CHART} --reuse-values`);
+  assert.equal(
+    await plane.kubectl('get statefulset reused-synod --output=jsonpath={.metadata.generation}'),
+    '1',
+  );
+});
+
+test('a drain takes pods that crash, but not the ready pod beside them', async () => {
+  await plane.helm(`install drained ${CHART}`);
+  const pod = (number: number) => `/api/v1/namespaces/${NAMESPACE}/pods/drained-synod-${number}`;
+  for (const [number, status] of ['True', 'False', 'False'].entries()) {
+    await eventually('the pod exists', () => plane.kubectl(`get --raw=${pod(number)}`));
+    await plane.call(`PATCH ${pod(number)}/status`, {
+      status: { phase: 'Running', conditions: [{ type: 'Ready', status }] },
+    });
+  }
+  await plane.kubectl('wait poddisruptionbudget/drained-synod --for=jsonpath={.status.currentHealthy}=1');
+  const evict = (number: number) =>
+    plane.call(`POST ${pod(number)}/eviction`, {
+      apiVersion: 'policy/v1',
+      kind: 'Eviction',
+      metadata: { name: `drained-synod-${number}` },
+    });
+  await assert.rejects(evict(0), /disruption budget/);
+  await evict(1);
+});
+
+test('a misspelt setting is refused with the right name', async () => {
+  for (const wrong of ['quotaBackendBytes', 'quota_backend_bytes', 'qouta-backend-bytes'])
+    await assert.rejects(render({ settings: { [wrong]: 1 } }), /Did you mean quota-backend-bytes\?/);
+});
+
+test('a tag that YAML has read as a fraction is refused', () =>
+  assert.rejects(render({ image: { tag: 0.2 } }), /Put the tag in quotation marks/));
+
 test('the manifest is accepted', () =>
   assertAccepted(readFileSync(join(ROOT, 'deploy/kubernetes/synod.yaml'), 'utf8')));
 
@@ -91,10 +178,15 @@ for (const wrong of WRONG_VALUES)
   test(`${wrong} is refused by name`, () =>
     assert.rejects(plane.helm(`template synod ${CHART} --set=${wrong}`), naming(wrong)));
 
-test('an upgrade that changes the protocol or the storage is refused by name', async () => {
+test('an upgrade that changes the protocol, the storage or the name is refused by name', async () => {
   await plane.helm(`install running ${CHART}`);
   await plane.kubectl('patch secret running-synod-admin --patch={"stringData":{"protocol":"raft"}}');
-  for (const wrong of ['protocol=paxos', 'storage=1Ti'])
+  for (const wrong of [
+    'protocol=paxos',
+    'storage=1Ti',
+    'fullnameOverride=other',
+    'nameOverride=running-synod',
+  ])
     await assert.rejects(
       plane.helm(`upgrade running ${CHART} --set=${wrong.replace('storage', 'storage.size')}`),
       naming(wrong),
@@ -105,15 +197,37 @@ test('an upgrade that changes the protocol or the storage is refused by name', a
 async function assertAccepted(manifest: string): Promise<void> {
   const create = 'create --dry-run=server --validate=strict --warnings-as-errors --filename=-';
   await plane.kubectl(create, manifest);
-  const { template, volumeClaimTemplates } = parseAllDocuments(manifest)
-    .map((document) => document.toJS())
-    .find((object) => object?.kind === 'StatefulSet').spec;
+  const { template, volumeClaimTemplates } = objectsIn(manifest, 'StatefulSet')[0].spec;
   const { name } = volumeClaimTemplates[0].metadata;
   const volumes = [...template.spec.volumes, { name, persistentVolumeClaim: { claimName: name } }];
   // The dry run has not created the chart's service account.
   const spec = { ...template.spec, volumes, serviceAccountName: 'default' };
   const metadata = { ...template.metadata, name: 'synod-0' };
   await plane.kubectl(create, JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata, spec }));
+}
+
+function objectsIn(manifest: string, kind: string) {
+  return parseAllDocuments(manifest)
+    .map((document) => document.toJS())
+    .filter((object) => object?.kind === kind);
+}
+
+interface ServiceSpec {
+  readonly ports: readonly { readonly protocol?: string }[];
+}
+
+function protocolsOf({ ports }: ServiceSpec): string {
+  return [...new Set(ports.map(({ protocol = 'TCP' }) => protocol))].sort().join();
+}
+
+/** Has null for each value at this depth, and for each that ends above it. */
+function emptied(values: object, depth: number): object {
+  return Object.fromEntries(
+    Object.entries(values).map(([key, value]) => [
+      key,
+      depth > 1 && value.constructor === Object ? emptied(value, depth - 1) : null,
+    ]),
+  );
 }
 
 /** The schema's messages have `/a/b` for the value `a.b`, or `/a` and then `b`. */

@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { parseEnv } from 'node:util';
+import { isDeepStrictEqual, parseEnv } from 'node:util';
 import { parse, parseAllDocuments } from 'yaml';
+import { chartFiles } from '../../../../scripts/chart-files.ts';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import { readManagedLine } from '../../src/cli/managed/managed-line.ts';
 import { processSources } from '../../src/cli/member/run-member.ts';
@@ -141,7 +142,7 @@ test('the image has the Node version that the tests run on', () => {
   const { devDependencies } = JSON.parse(textOf('package.json')) as { devDependencies: { node: string } };
   const [major] = devDependencies.node.split('.');
   const images = [...CONTAINERFILE.matchAll(/^FROM (\S+)/gm)].map((match) => match[1]);
-  assert.deepEqual(new Set(images), new Set([`node:${major}-slim`]));
+  assert.deepEqual(new Set(images), new Set([`node:${major}-trixie-slim`, 'system']));
 });
 
 test('compose: the three services form one cluster, each with its own volume and port', () => {
@@ -195,9 +196,17 @@ test('the chart has the version and the capabilities of this release', () => {
   });
   const schema = JSON.parse(textOf('deploy/helm/synod/values.schema.json'));
   assert.deepEqual(
-    at<string[]>(schema, 'properties.capabilities.items.enum').sort(),
+    at<string[]>(schema, 'properties.capabilities.items.enum').filter(Boolean).sort(),
     CAPABILITIES.map(({ name }) => name).sort(),
   );
+});
+
+test('the chart knows the flags of this release, and its own defaults', () => {
+  for (const [path, content] of chartFiles())
+    assert.ok(
+      isDeepStrictEqual(JSON.parse(readFileSync(path, 'utf8')), content),
+      `${path} is not up to date. Run \`npm run chart-files\`, and commit what it writes.`,
+    );
 });
 
 test('Kubernetes: the three pods form one cluster', () => {
@@ -238,6 +247,7 @@ test('Kubernetes: the services select the pods; that for peers includes pods tha
   assert.equal(at(peers, 'publishNotReadyAddresses'), true);
   // Started one by one, the first pod would wait for others that are not started before it is ready.
   assert.equal(at(spec, 'podManagementPolicy'), 'Parallel');
+  assert.equal(at(manifest('PodDisruptionBudget'), 'spec.unhealthyPodEvictionPolicy'), 'AlwaysAllow');
   for (const selector of [
     at(peers, 'selector'),
     at(manifest('Service'), 'spec.selector'),

@@ -25,7 +25,7 @@ import { placeOf } from './member-place.ts';
 import { endWith, prepareMachine } from './run-managed.ts';
 
 /** A set has one volume for each member, and decides its members itself. */
-const REFUSED_FLAGS = /^(wal-dir|witness|observe|initial-.*|update-peer-urls)$/;
+export const REFUSED_FLAGS = /^(wal-dir|witness|observe|initial-.*|update-peer-urls)$/;
 
 export async function assemble(givenArguments: readonly string[]): Promise<void> {
   const warnings: string[] = [];

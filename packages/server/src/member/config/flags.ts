@@ -492,7 +492,7 @@ export type WorkingFlagName = {
 }[FlagName];
 
 /** Earlier names of flags in etcd. */
-const OLDER_NAMES: ReadonlyMap<string, FlagName> = new Map<string, FlagName>([
+export const OLDER_NAMES: ReadonlyMap<string, FlagName> = new Map<string, FlagName>([
   ...(
     [
       'backend-bbolt-freelist-type',

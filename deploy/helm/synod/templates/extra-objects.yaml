@@ -1,0 +1,5 @@
+{{- include "synod.normalize" . }}
+{{- range .Values.extraObjects }}
+---
+{{ tpl (kindIs "string" . | ternary . (toYaml .)) $ }}
+{{- end }}
