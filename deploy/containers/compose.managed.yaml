@@ -18,6 +18,8 @@ x-member: &member
     - --with=postgres,queues,files,zookeeper
   environment:
     SYNOD_CREDENTIALS: /var/lib/synod/data/admin.env
+    # Some commands make a copy of the data, and /tmp is in memory.
+    TMPDIR: /var/lib/synod
   secrets: [cluster-key]
   restart: unless-stopped
   # For PostgreSQL's parallel queries.

@@ -35,6 +35,8 @@ x-member: &member
 
 x-environment: &environment
   ETCD_DATA_DIR: /var/lib/synod/data
+  # Some commands make a copy of the data, and /tmp is in memory.
+  TMPDIR: /var/lib/synod
   ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
   ETCD_INITIAL_CLUSTER: m1=http://m1:2380,m2=http://m2:2380,m3=http://m3:2380
