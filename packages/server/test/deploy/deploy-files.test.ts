@@ -8,7 +8,7 @@ import { parse, parseAllDocuments } from 'yaml';
 import { chartFiles } from '../../../../scripts/chart-files.ts';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import { readManagedLine } from '../../src/cli/managed/managed-line.ts';
-import { processSources } from '../../src/cli/member/run-member.ts';
+import { processSources, STOP_MS_MAX } from '../../src/cli/member/run-member.ts';
 import type { MemberConfig } from '../../src/host/member-config.ts';
 import { flagNamed, flagsWith } from '../../src/member/config/flags.ts';
 import { readConfig } from '../../src/member/config/read-config.ts';
@@ -86,7 +86,7 @@ test('every variable and flag of a member in deploy/ has an effect', () => {
   let count = 0;
   for (const path of files) {
     // These lines contain flags of other programs.
-    const text = textOf(path).replace(/^(RUN|COPY| && |#? *(docker|kubectl)|.*: kubectl).*$/gm, '');
+    const text = textOf(path).replace(/^(RUN|COPY| && |.*apt-get|#? *(docker|kubectl)|.*: kubectl).*$/gm, '');
     const variables = [...text.matchAll(/\bETCD_([A-Z0-9_]+)/g)].map(([, name]) =>
       name!.toLowerCase().replaceAll('_', '-'),
     );
@@ -133,6 +133,8 @@ test('systemd: the unit starts a member in its own directory, and does not resta
   assert.deepEqual(settingOf(UNIT, 'Type'), ['notify']);
   assert.deepEqual(settingOf(UNIT, 'NotifyAccess'), ['all']);
   assert.deepEqual(settingOf(UNIT, 'TimeoutStartSec'), ['infinity']);
+  assert.deepEqual(settingOf(UNIT, 'DefaultDependencies'), ['no']);
+  assert.ok(Number(settingOf(UNIT, 'TimeoutStopSec')[0]) * 1000 > STOP_MS_MAX);
   // Both would break a member; the unit says why.
   for (const name of ['MemoryDenyWriteExecute', 'ProtectProc', 'ProcSubset'])
     assert.deepEqual(settingOf(UNIT, name), [], name);

@@ -23,7 +23,7 @@ interface StartedMember extends Pick<RunningMember, 'ready' | 'failed' | 'remove
 }
 
 /** Longer than all hand-overs together. */
-const STOP_MS_MAX = 45_000;
+export const STOP_MS_MAX = 45_000;
 const LAST_LINE_MS = 500;
 
 /** If a full collection finds none of the objects that `nextTick` makes, V8 forgets their shape, and makes all later ones slowly. */

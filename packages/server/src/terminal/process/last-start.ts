@@ -6,6 +6,7 @@ import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 import { writeWhole } from '@synod/network/files/durable-files.ts';
 import { ConfigFailure, refuse } from '../../base/flags/config-problem.ts';
 import { pathWithHome } from '../../base/flags/home-path.ts';
+import { type LastingVariables, lastingVariables } from './lasting-variables.ts';
 
 export interface LastStart {
   /** Never `init`, which would found a new cluster on a disk that is not mounted. */
@@ -13,6 +14,8 @@ export interface LastStart {
   /** Without a token. */
   readonly flags: readonly string[];
   readonly workingDirectory: string;
+  /** Undefined: an earlier release noted the start. */
+  readonly environment?: LastingVariables;
   /** Of the file's owner. */
   readonly uid: number;
   readonly gid: number;
@@ -30,7 +33,12 @@ export function noteStart(
   try {
     writeWhole(
       join(directory, FILE),
-      JSON.stringify({ version: VERSION, ...start, workingDirectory: process.cwd() }),
+      JSON.stringify({
+        version: VERSION,
+        ...start,
+        workingDirectory: process.cwd(),
+        environment: lastingVariables(process.env),
+      }),
     );
   } catch (error) {
     warn(
