@@ -120,7 +120,8 @@ export class CommandSubmissions {
     const module = machine.modules.named(command.module);
     if (isCorrupt() && module.mendsMembers !== true) return failed('corrupt');
     const body = writeCommands(machine.modules, [command], caller);
-    if (body.length > commandBytesMax) return failed('requestTooLarge');
+    if (body.length - (module.repeatedBytesOf?.(command) ?? 0) > commandBytesMax)
+      return failed('requestTooLarge');
     if (this.pendingBytes + body.length > PENDING_COMMAND_BYTES_MAX) return failed('tooManyRequests');
     const bytes = module.spaceOf(command);
     const detail = bytes === 0 ? undefined : admitToDisk?.(bytes, module.isBulk?.(command) === true);

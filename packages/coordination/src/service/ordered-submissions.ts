@@ -106,9 +106,10 @@ export class OrderedSubmissions implements OrderedRequests {
     while (taken.length < countMax && this.next < this.current.length) {
       const { submission, caller, sharesEntries } = this.current[this.next]!;
       if ('code' in submission || sharesEntries !== first.sharesEntries) break;
-      // No command alone is too large.
       bytes += submission.body.length;
-      if (bytes > this.submissions.parts.commandBytesMax || !isSameCaller(caller, first.caller)) break;
+      // The first command has passed the limit by itself.
+      const isFull = taken.length > 0 && bytes > this.submissions.parts.commandBytesMax;
+      if (isFull || !isSameCaller(caller, first.caller)) break;
       taken.push(submission);
       this.next++;
     }

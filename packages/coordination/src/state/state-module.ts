@@ -76,6 +76,8 @@ export interface StateModule<
   readonly sharesEntries?: true;
   /** The most bytes that a command may add to the store. While the alarm NOSPACE is active, only commands with 0 pass. */
   spaceOf(command: Command): number;
+  /** The bytes of a command that repeat its request in another form. The limit of a request does not count them. */
+  repeatedBytesOf?(command: Command): number;
   /** Whether a command stops at the floor of free disk even if it is small. Default: small ones go on. */
   isBulk?(command: Command): boolean;
   /** Whether a command may change keys or their history. The alarm CORRUPT stops such commands. */

@@ -57,6 +57,13 @@ export const topicsModule: StateModule<Publish, PublishResult, Topics> = {
     messages
       .flatMap(({ forms }) => forms)
       .reduce((bytes, { content, to }) => bytes + to.length * (content.length + COPY_BYTES), COPY_BYTES),
+  // A letter has only one form, so it stays within the limit of the group that adopts it.
+  repeatedBytesOf: ({ messages }) =>
+    messages.reduce(
+      (bytes, { forms }) =>
+        bytes + (forms.length > 1 ? Math.min(...forms.map(({ content }) => content.length)) : 0),
+      0,
+    ),
   isBulk: () => true,
   changesKeys: () => false,
   open: ({ backend, state }) => new Topics(backend, state(queuesModule), state(authModule).rights),

@@ -33,7 +33,12 @@ export const STREAMS_VERSION = 13;
 /** By version, from the first trial on: the features that wait for it. `synod upgrade status` lists them. */
 export const FEATURES_OF_VERSION: Readonly<Record<number, readonly string[]>> = {
   [FIRST_TRIAL_VERSION]: [],
-  [STREAMS_VERSION]: ['catch-up without a snapshot file', 'restoring deleted backups without `?at=`'],
+  [STREAMS_VERSION]: [
+    'catch-up without a snapshot file',
+    'restoring deleted backups without `?at=`',
+    'policies that require TLS',
+    "a topic's MaximumMessageSize",
+  ],
 };
 
 /** For a request that needs a later cluster version. */

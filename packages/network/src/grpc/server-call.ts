@@ -109,6 +109,10 @@ abstract class Call implements StreamHandler, MessageSink, DeadlineLinks {
     return this.headers.get(key);
   }
 
+  get tlsVersion(): number {
+    return this.stream.tlsVersion;
+  }
+
   get peerAddress(): string | undefined {
     return this.stream.peerAddress;
   }

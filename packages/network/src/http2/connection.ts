@@ -7,6 +7,7 @@
 import type { Duplex } from 'node:stream';
 import { readDirectly } from '../sockets/direct-io.ts';
 import { type FairTurns, SYSTEM_TURNS } from '../sockets/fair-turns.ts';
+import { tlsVersionOfSocket } from '../sockets/tls-version.ts';
 import { AnswerPace } from './answer-pace.ts';
 import type { Breach, ConnectionDeadline, ConnectionEnd, ConnectionLimit } from './connection-end.ts';
 import {
@@ -73,6 +74,7 @@ export class Http2Connection implements Http2StreamOwner {
   readonly role: ConnectionRole;
   readonly peerCommonName: string | undefined;
   readonly peerAddress: string | undefined;
+  readonly tlsVersion: number;
   readonly host: ConnectionHost;
   readonly limits: Http2Limits;
   readonly output: ConnectionOutput;
@@ -108,6 +110,7 @@ export class Http2Connection implements Http2StreamOwner {
     this.role = role;
     this.peerCommonName = options.peerCommonName;
     this.peerAddress = (socket as { remoteAddress?: string }).remoteAddress;
+    this.tlsVersion = tlsVersionOfSocket(socket);
     this.host = options.host;
     this.limits = limits;
     this.clock = clock;

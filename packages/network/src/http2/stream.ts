@@ -32,6 +32,8 @@ export interface Http2StreamOwner {
   /** From the peer's certificate, if it showed one and it was verified. */
   readonly peerCommonName: string | undefined;
   readonly peerAddress: string | undefined;
+  /** 0: none. */
+  readonly tlsVersion: number;
   /** Whether the connection may make another request now. Called once for each request. */
   takeRequest(): boolean;
   readonly gate: Pick<ReadGate, 'spendTurn'>;
@@ -111,6 +113,10 @@ export class Http2Stream {
   /** If the peer is behind with reading, returns true and calls `answer` when it has caught up. */
   postpone(answer: () => void): boolean {
     return this.owner.pace.postpone(this.id, answer);
+  }
+
+  get tlsVersion(): number {
+    return this.owner.tlsVersion;
   }
 
   get peerAddress(): string | undefined {

@@ -38,6 +38,8 @@ export interface OwnCall {
   readonly caller: Caller | undefined;
   /** Equal in all attempts of one call. */
   readonly invocation?: string | undefined;
+  /** Of the client's connection, where 0 is none. Undefined for the member's own calls. */
+  readonly tlsVersion?: number | undefined;
   readonly client?: WaitingClient;
 }
 

@@ -23,14 +23,16 @@ import type { BasicHost } from '../../host/host.ts';
 import { memoryOfThread } from '../../host/memory-limit.ts';
 import { type OwnCall, OwnCallError } from '../../host/own-calls.ts';
 import { unreadiness } from '../../host/readiness.ts';
+import { DEFAULT_ACCOUNT } from '../../services/access-keys/caller-identity.ts';
 import { HostHolds } from '../../services/backup/taking/backup-holds.ts';
-import type { S3MemberCalls } from './api/door-api.ts';
+import type { S3MemberCalls, S3Need } from './api/door-api.ts';
 import { BLOBS, GROUP } from './backup/blob-record.ts';
 import { FileBackup } from './backup/file-backup.ts';
 import { BlobStreams, serveBlobs } from './core/blob-streams.ts';
 import type { FileThreadCalls, KeeperReport, MemberThreadCalls } from './core/core-calls.ts';
 import { FILE_CALLS } from './core/declared-calls.ts';
 import { EventDelivery } from './core/event-delivery.ts';
+import { type FilesHealth, lackOfDisks } from './core/health-report.ts';
 import { addStoreMetrics } from './core/store-metrics.ts';
 import type { ThreadCalls } from './core/thread-calls.ts';
 import { type DoorCalls, doorCalls } from './doors/door-calls.ts';
@@ -63,6 +65,8 @@ export class FileStoreServer implements RunningCapability {
   /** From `listen` on. One that has failed is replaced. */
   private thread: FileThread | undefined;
   private replacing: Promise<void> | undefined;
+  /** While a probe asks whether this member may be switched off. */
+  private trialWithout: Promise<string | undefined> | undefined;
   private isKeeping = false;
   private isStopped = false;
   /** Both are set while the group is open. */
@@ -75,6 +79,7 @@ export class FileStoreServer implements RunningCapability {
     const { clientTls, connectionsMax, connectionsPerAddressMax, accessKeyPassphrases } = host.config;
     const config = {
       ...settings,
+      account: host.config.sharedFlags?.['sqs-account'] ?? DEFAULT_ACCOUNT,
       tls: clientTls,
       isAudited: host.audit !== undefined,
       connections: { connectionsMax, connectionsPerAddressMax },
@@ -307,9 +312,33 @@ export class FileStoreServer implements RunningCapability {
           this.group?.machine.state(versionsModule).current ?? Number.POSITIVE_INFINITY,
         ),
       eventTargetRefusal: (target, user) => events.targetRefusal(target, user),
-      unreadiness: async () => (await unreadiness(host)) ?? (await storeTrouble()),
-      hasBucket: async (bucket) => (await peek('bucket', { bucket }).catch(ignoreRefusal)) !== undefined,
+      unreadiness: async (need) =>
+        (await unreadiness(host, need !== 'reads')) ?? (await storeTrouble()) ?? this.lackFor(need),
+      whyNeeded: () => {
+        // Anybody may ask, and the answer probes all members.
+        this.trialWithout ??= this.troubleWithout().finally(() => {
+          this.trialWithout = undefined;
+        });
+        return this.trialWithout;
+      },
+      async holds({ bucket, key }) {
+        const found = await peek('find', { bucket, key }).catch(ignoreRefusal);
+        return found === undefined ? 'nothing' : found.file === undefined ? 'bucket' : 'file';
+      },
     };
+  }
+
+  private lackFor(need: S3Need): string | undefined {
+    if (need === 'requests' || this.report === undefined) return undefined;
+    if (need === 'writes' && this.group?.machine.hasAlarm('noSpace'))
+      return 'the store of names and small files has reached --quota-backend-bytes';
+    return lackOfDisks(this.report.view, need);
+  }
+
+  private async troubleWithout(): Promise<string | undefined> {
+    const without = [this.host.service.memberId];
+    const { problems } = (await this.calls.remote.administer('health', { without })) as FilesHealth;
+    return problems.length === 0 ? undefined : `without this member: ${problems.join('; ')}`;
   }
 
   private async storeSize(): ReturnType<MemberThreadCalls['storeSize']> {

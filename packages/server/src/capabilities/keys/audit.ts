@@ -84,6 +84,7 @@ function auditedCall(
     message,
     peerCommonName,
     peerAddress: address,
+    tlsVersion: call.tlsVersion,
     onCancel: undefined,
     atEnd: (listener) => call.atEnd(listener),
     slowDown: () => call.slowDown?.(),

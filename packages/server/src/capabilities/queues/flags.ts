@@ -4,6 +4,7 @@ import { QUEUE_GROUPS_MAX } from '@synod/coordination/queues/limits.ts';
 import { type FlagReader, flag } from '../../base/flags/flag-table.ts';
 import { booleanOf, countOf, invalid, optionalUrlsOf } from '../../base/flags/flag-values.ts';
 import type { ConfigureContext, Configured } from '../../host/contract/capability.ts';
+import { DEFAULT_ACCOUNT } from '../../services/access-keys/caller-identity.ts';
 import type { SqsSettings } from './model/settings.ts';
 
 export const QUEUE_FLAGS = {
@@ -21,7 +22,7 @@ export const QUEUE_FLAGS = {
   }),
   'sqs-account': flag({
     kind: 'string',
-    default: '000000000000',
+    default: DEFAULT_ACCOUNT,
     scope: 'cluster',
     mustMatch: true,
     help: 'the account in the URLs and ARNs of queues',

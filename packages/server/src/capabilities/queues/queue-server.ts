@@ -20,6 +20,8 @@ import type { BasicHost } from '../../host/host.ts';
 import { longRead } from '../../host/long-read.ts';
 import { type OwnCall, OwnCallError, WaitingClient } from '../../host/own-calls.ts';
 import { unreadiness } from '../../host/readiness.ts';
+import { untilVersion } from '../../host/version-wait.ts';
+import { NEWEST_TLS } from '../../services/access-keys/tls-statements.ts';
 import type { ActionCall, QueueMember } from './actions/action-call.ts';
 import { ACTIONS } from './actions/action-list.ts';
 import { runBurst } from './actions/bursts.ts';
@@ -33,7 +35,8 @@ import { Signers } from './http/signers.ts';
 import { UNAVAILABLE_AFTER_MS } from './model/limits.ts';
 import { RequestParameters } from './model/parameters.ts';
 import type { SqsSettings } from './model/settings.ts';
-import { SqsError, type SqsErrorName, shown } from './model/sqs-error.ts';
+import { SqsError, type SqsErrorName, shown, VersionTooLow } from './model/sqs-error.ts';
+import { exposureOf } from './model/tls-policy.ts';
 import { commitWithReceipts, KEY_PREFIX, namesQueueKey, queueCaller, rangeOfQueue } from './queue-keys.ts';
 import { addQueueMetrics } from './queue-metrics.ts';
 import { answerQuestions, type HostReply, NOT_BEGUN } from './streams/question-streams.ts';
@@ -142,7 +145,13 @@ export class QueueServer implements SqsFrontParts {
     if (action === undefined) throw new SqsError('InvalidAction', `Queues have no action ${shown(name)}.`);
     const startedMs = performance.now();
     const { work } = call;
-    const output = await (work && LONG_READ.test(name) ? longRead(work, () => action(call)) : action(call));
+    let output: object | undefined;
+    try {
+      output = await (work && LONG_READ.test(name) ? longRead(work, () => action(call)) : action(call));
+    } catch (error) {
+      if (!(error instanceof VersionTooLow && (await untilVersion(this.host, error.version)))) throw error;
+      output = await action(call);
+    }
     this.seconds.observe(name, (performance.now() - startedMs) / 1000);
     return output;
   }
@@ -160,7 +169,14 @@ export class QueueServer implements SqsFrontParts {
     return this.failed(new SqsError('InternalFailure', 'The request met a bug. See the log of this member.'));
   }
 
-  answer({ action, input, caller, invocation, client = new WaitingClient() }: OwnCall): Promise<object> {
+  answer({
+    action,
+    input,
+    caller,
+    invocation,
+    tlsVersion = NEWEST_TLS,
+    client = new WaitingClient(),
+  }: OwnCall): Promise<object> {
     return this.forOwnClient(async (member) => {
       const { user } = queueCaller(member, caller);
       const { auth } = member;
@@ -168,9 +184,12 @@ export class QueueServer implements SqsFrontParts {
         throw new SqsError('AccessDenied', `Only root may call ${action}.`);
       // In a worker, the call has had only its first turn at the member.
       const ownWork = client.work ? undefined : this.host.admission?.begin(OWN_WORK, undefined, user);
+      const carried = CARRIED_ACTIONS.get(action);
+      const service = TOPIC_ACTIONS.has(action) ? 'sns' : 'sqs';
       const call = {
         member,
         user,
+        exposed: exposureOf({ service, action: carried ?? action, input: input as object }, tlsVersion),
         sender: user ?? 'synod',
         input: new RequestParameters(input, 'input'),
         origin: '',
@@ -179,7 +198,6 @@ export class QueueServer implements SqsFrontParts {
         client,
         work: client.work ?? ownWork,
       };
-      const carried = CARRIED_ACTIONS.get(action);
       const written = call.work?.keepWrite();
       try {
         if (action.startsWith('Send')) await payForSends(call, input);

@@ -49,6 +49,7 @@ async function doors(context: TestContext) {
   const tasks = new Tasks(NODE_RUNTIME, console);
   const open = openDoors({ files, member, admission, log: console, tasks } as never, {
     ...SETTINGS,
+    account: '',
     tls: undefined,
     isAudited: false,
     connections: { connectionsMax: undefined, connectionsPerAddressMax: Number.POSITIVE_INFINITY },

@@ -192,7 +192,7 @@ function signRequest(
   const canonical = [
     method,
     path,
-    pairs.sort().join('&'),
+    pairs.sort((one, other) => (one.replace('=', ' ') < other.replace('=', ' ') ? -1 : 1)).join('&'),
     ...names.map((name) => `${name}:${headers[name]}`),
     '',
     names.join(';'),

@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict';
 import { createHmac, randomBytes } from 'node:crypto';
 import { after, test } from 'node:test';
-import { answerOf, type Credentials, type Fields, presigned } from './door-client.ts';
+import { signedPost } from '../queues/signing.ts';
+import { denial, policyOf } from '../tls-policy.ts';
+import { answerOf, type Credentials, type Fields, presigned, type Step } from './door-client.ts';
+import { MODEL } from './s3-model.ts';
 import { addUserWithKey, serveDoors, synod, untilOutcome } from './served-doors.ts';
 
 const { s3, dav, endpoint } = await serveDoors({ after });
@@ -60,7 +63,6 @@ const allow = (Action: unknown, resource: string, more = {}) => ({
   Resource: `arn:aws:s3:::${resource}`,
   ...more,
 });
-const policyOf = (...Statement: object[]) => JSON.stringify({ Version: '2012-10-17', Statement });
 const blockOf = (name: string) =>
   `<PublicAccessBlockConfiguration><${name}>true</${name}></PublicAccessBlockConfiguration>`;
 
@@ -243,6 +245,8 @@ test('a policy opens what it names', async () => {
 test('a policy that would not be enforced is refused, with its statement', async () => {
   const changes = [
     { Effect: 'Deny' },
+    denial('s3:GetObjekt', 'arn:aws:s3:::site/*'),
+    denial('s3:*', 'arn:aws:s3:::site2/*'),
     { Principal: { AWS: 'arn:aws:iam::1:user/ann' } },
     { Action: 's3:PutObject' },
     { Action: 's3:*' },
@@ -306,13 +310,104 @@ test('each switch of the public access block is enforced, and so is the ownershi
   assert.deepEqual(await statuses(), [400, 403, 204, 200]);
 });
 
-test('the health routes need no signature, and hide no object', async () => {
-  await untilOutcome(s3, 'GET /_health', '200');
+test('a policy that requires TLS shuts out plain requests at both doors, and can be removed', async () => {
+  await root.ok('PUT /safe');
+  await root.ok('PUT /safe/key', PUBLIC, 'secret');
+  const policy = policyOf(denial('s3:*', ['arn:aws:s3:::safe', 'arn:aws:s3:::safe/*']));
+  await root.play([
+    ['PUT /safe?policy', 204, {}, policy],
+    ['GET /safe/key', DENIED],
+    ['GET /safe/key', DENIED, { 'x-forwarded-proto': 'https' }],
+    ['PUT /safe/key', DENIED],
+    ['GET /safe', DENIED],
+    ['PUT /links/copy', DENIED, { 'x-amz-copy-source': 'safe/key' }],
+  ]);
+  assert.equal(await root.text('/safe?policy'), policy);
   await s3.play([
+    ['GET /safe/key', DENIED],
+    [presigned(rootKey, s3, 'GET /safe/key'), DENIED],
+    [linkV2('GET /safe/key'), DENIED],
+  ]);
+  assert.match((await s3.send('GET /safe/key')).text, /without TLS/);
+  assert.doesNotMatch((await s3.send('GET /safe/private')).text, /TLS/);
+  await dav.withPassword(rootKey).play([
+    ['GET /safe/key', 403],
+    ['PROPFIND /safe/', 403, { depth: '1' }],
+    ['COPY /links/upgraded', 403, { destination: '/safe/copy' }],
+  ]);
+  await root.play([
+    ['DELETE /safe?policy', 204],
+    ['GET /safe/key', 200],
+  ]);
+});
+
+test('a policy that requires TLS denies only the actions and keys that it names', async () => {
+  for (const key of ['kept/a', 'free']) await root.ok(`PUT /forms/${key}`);
+  const policy = policyOf(denial(['s3:PutObject', 's3:Delete*'], 'arn:aws:s3:::forms/kept/a*'));
+  await root.play([
+    ['PUT /forms?policy', 204, {}, policy],
+    ['GET /forms/kept/a', 200],
+    ['PUT /forms/free', 200],
+    ['POST /forms/kept/a?uploads', DENIED],
+    ['POST /forms?delete', DENIED, {}, '<Delete><Object><Key>kept/a</Key></Object></Delete>'],
+    ['PUT /forms/moved/?renameObject', DENIED, { 'x-amz-rename-source': '/forms/kept/' }],
+  ]);
+  await s3.play([
+    ['POST /forms', DENIED, FORM, formOf({ key: 'kept/a', ...signedFields([{ key: 'kept/a' }]) })],
+  ]);
+  await dav.withPassword(rootKey).play([['DELETE /forms/kept/', 403]]);
+  await root.ok('DELETE /forms?policy');
+});
+
+test("what Synod lacks of Amazon's model is refused as not implemented, and changes nothing", async () => {
+  await root.ok('PUT /bucket');
+  await root.ok('PUT /bucket/key', {}, 'data');
+  const lacking = MODEL.filter(({ answeredAs }) => answeredAs === 'NotImplemented');
+  const directory =
+    '<CreateBucketConfiguration><Bucket><Type>Directory</Type></Bucket></CreateBucketConfiguration>';
+  await root.play([
+    ...lacking.map(({ line, headers }): Step => [line, '501 NotImplemented', headers]),
+    ['PUT /a--x-s3', '501 NotImplemented', {}, directory],
+    ['GET /v20180820/tags/a', '501 NotImplemented', { 'x-amz-account-id': '0' }],
+    ['PUT /bucket/key', '501 NotImplemented', { 'x-amz-meta-snowball-auto-extract': 'true' }],
+    ['DELETE /bucket/key', '501 NotImplemented', { 'x-minio-force-delete': 'true' }],
+  ]);
+  assert.equal(await root.text('/bucket/key'), 'data');
+});
+
+test('STS names the user who has signed, and does nothing else', async () => {
+  const ask = (key: Credentials, action = 'GetCallerIdentity') => {
+    const body = `Action=${action}&Version=2011-06-15`;
+    return s3.send('POST /', signedPost(key, { service: 'sts', body }).headers as Fields, body);
+  };
+  assert.deepEqual((await ask(dropKey)).all('Arn'), ['arn:aws:iam::000000000000:user/drop']);
+  assert.equal((await ask({ ...dropKey, secret: 'wrong' })).outcome, '403 SignatureDoesNotMatch');
+  assert.equal((await ask({ ...dropKey, id: 'none' })).outcome, '403 InvalidClientTokenId');
+  assert.equal((await ask(rootKey, 'AssumeRole')).outcome, '400 InvalidAction');
+  await s3.play([['GET /?Action=GetCallerIdentity', DENIED]]);
+});
+
+test("the health routes need no signature, and MinIO's paths hide no object", async () => {
+  await untilOutcome(s3, 'GET /minio/health/cluster', '200');
+  await s3.play([
+    ['GET /_health', 200],
     ['HEAD /minio/health/live', 200],
     ['GET /minio/health/ready', 200],
+    ['GET /minio/health/cluster/read', 200],
+    ['GET /minio/health/cluster?maintenance=true', 412],
+    ['GET /minio/v2/metrics/cluster', 501],
     ['GET /_health', DENIED, { host: 'site.localhost' }],
   ]);
-  await root.ok('PUT /minio');
-  await s3.play([['GET /minio/health/live', DENIED]]);
+  assert.equal(JSON.parse((await root.send('GET /minio/admin/v3/info')).text).Code, 'NotImplemented');
+  await root.play([
+    ['PUT /minio', 200],
+    ['PUT /minio/health/live', 200],
+    ['GET /minio/health/cluster', '404 NoSuchKey'],
+    ['PUT /minio/admin/v3/add-user', 501, { 'user-agent': 'MinIO madmin-go/3.0.70' }],
+    ['PUT /minio/admin/v3/notes', 200],
+  ]);
+  await s3.play([
+    ['GET /minio/health/live', DENIED],
+    ['GET /minio/health/cluster', 200],
+  ]);
 });

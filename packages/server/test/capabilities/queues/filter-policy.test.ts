@@ -94,6 +94,8 @@ test('a wrong filter is refused with its cause', () => {
   assert.throws(() => compileFilter('{"a":{"b":[1]}}', 'MessageAttributes'), /nested/);
 });
 
+const OWNER = { kind: 'queue', name: 'q' } as const;
+
 test('a policy is accepted only if it asks for what is already so, or was stored before', () => {
   const account = '000000000000';
   const textOf = (statement: object) =>
@@ -105,7 +107,7 @@ test('a policy is accepted only if it asks for what is already so, or was stored
     { Principal: { AWS: '*' }, Condition: { StringEquals: { 'AWS:SourceOwner': account } } },
     { Principal: { AWS: `arn:aws:iam::${account}:root` } },
   ])
-    refuseUnenforced({ next: textOf(statement), account, key: 'k' });
+    refuseUnenforced({ next: textOf(statement), account, owner: OWNER });
   for (const statement of [
     { Principal: '*' },
     { Principal: { AWS: '111122223333' } },
@@ -115,15 +117,15 @@ test('a policy is accepted only if it asks for what is already so, or was stored
     { Principal: { AWS: account }, Condition: { IpAddress: { 'aws:SourceIp': '10.0.0.0/8' } } },
   ]) {
     const next = textOf(statement);
-    assert.throws(() => refuseUnenforced({ next, account, key: 'k' }), /would not enforce/, next);
-    refuseUnenforced({ next, present: next, account, key: 'k' });
+    assert.throws(() => refuseUnenforced({ next, account, owner: OWNER }), /would not enforce/, next);
+    refuseUnenforced({ next, present: next, account, owner: OWNER });
   }
 });
 
 test('a policy whose statements are in the wrong place is refused, unless it was stored before', () => {
   const deny = { Effect: 'Deny', Principal: '*' };
   for (const policy of [deny, { statement: [deny] }, { Statement: [[deny]] }, { Policy: '{}' }]) {
-    const change = { next: JSON.stringify(policy), account: '0', key: 'k' };
+    const change = { next: JSON.stringify(policy), account: '0', owner: OWNER };
     assert.throws(() => refuseUnenforced(change), /cannot read its field/);
     refuseUnenforced({ ...change, present: change.next });
   }

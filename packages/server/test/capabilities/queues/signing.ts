@@ -20,7 +20,7 @@ export function signed(key: TestKey, action: string, input: object, atMs = Date.
 
 export function signedPost(
   { id, secret }: TestKey,
-  { service, target, body }: { service: 'sqs' | 'sns'; target?: string; body: string },
+  { service, target, body }: { service: 'sqs' | 'sns' | 'sts'; target?: string; body: string },
   atMs = Date.now(),
 ): RequestOptions {
   const time = new Date(atMs).toISOString().replace(/[-:]|\.\d+/g, '');

@@ -1,14 +1,17 @@
 /** Topics at one member, over Amazon SNS's API and the calls for events (docs/internals/spec/topics.md). */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { MEMBER_CALLER } from '@synod/coordination';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { until } from '@synod/network/test/until.ts';
+import { denial, policyOf } from '../tls-policy.ts';
 import { invocation, type Message, type TestQueue, type Texts } from './queue-client.ts';
 import { queueMember } from './queue-member.ts';
 import { attributeFields, messageAttribute, RAW, sns, TestTopic, textsIn } from './topic-client.ts';
 
-const { client, host, pass, metrics } = await queueMember({ after }, { sqs: { groups: 2 } });
+const { client, host, pass, metrics, synod } = await queueMember({ after }, { sqs: { groups: 2 } });
 const FIFO = { FifoTopic: 'true', ContentBasedDeduplication: 'true' };
 const INVALID = { status: 400, code: 'InvalidParameter' };
 
@@ -172,6 +175,9 @@ test('bad input, and what is not offered, is refused with its cause', async () =
     [() => create({}, 'other.fifo'), /FifoTopic/],
     [() => create({ constructor: 'x' }), /no attribute constructor/],
     [() => create({ KmsMasterKeyId: 'alias/aws/sns' }), /encrypt/],
+    [() => create({ MaximumMessageSize: '1048577' }), /between 1024 and 1048576/],
+    [() => create({ Policy: policyOf(denial('sns:*', topic.arn)) }), /not the topic other/],
+    [() => create({ Policy: policyOf(denial('sqs:*', '*')) }), /which no topic has/],
     [() => create({ DisplayName: 'x' }, topic.name), /different attributes/],
     [() => create({ Policy: '{"Statement":{"Effect":"Deny"}}' }), /would not enforce.*\/\/topic\/other/],
     [() => topic.call('Subscribe', { Protocol: 'https', Endpoint: 'https://localhost' }), /only to queues/],
@@ -201,6 +207,92 @@ test('bad input, and what is not offered, is refused with its cause', async () =
   ];
   for (const [call, message, error = INVALID] of cases) await assert.rejects(call(), { ...error, message });
   await topic.publish('"'.repeat(256 * 1024));
+});
+
+test('MaximumMessageSize raises and lowers the limit of a message and of a batch', async () => {
+  const topic = await TestTopic.created(client, { MaximumMessageSize: String(2 ** 20) });
+  const [raw, enveloped] = [await inGroup(1), await inGroup(2)];
+  await topic.subscribe(raw);
+  await topic.subscribe(enveloped, {});
+  const text = `${'"'.repeat(2 ** 16)}${'x'.repeat(2 ** 20 - 2 ** 16)}`;
+  await topic.publish(text);
+  assert.ok((await bodiesIn(raw))[0] === text);
+  assert.ok(JSON.parse((await bodiesIn(enveloped))[0]!).Message === text);
+  await topic.call('SetTopicAttributes', { AttributeName: 'MaximumMessageSize', AttributeValue: '1024' });
+  await assert.rejects(topic.publish('x'.repeat(1025)), { ...INVALID, message: /1024 bytes/ });
+  const entries = [1, 2].flatMap((at) => [
+    [`PublishBatchRequestEntries.member.${at}.Id`, `e${at}`],
+    [`PublishBatchRequestEntries.member.${at}.Message`, 'x'.repeat(513)],
+  ]);
+  await assert.rejects(topic.call('PublishBatch', Object.fromEntries(entries)), {
+    code: 'BatchRequestTooLong',
+  });
+});
+
+test('a topic takes more attributes and characters than SendMessage does', async () => {
+  const [topic, enveloped, raw] = [await TestTopic.created(client), await inGroup(1), await inGroup(1)];
+  await topic.subscribe(enveloped, {});
+  await topic.publish('\u001b\uffff');
+  const [body = ''] = await bodiesIn(enveloped);
+  assert.match(body, /"Message":"\\u001b\\uffff"/);
+  await topic.subscribe(raw);
+  const names = ['AWS.SNS.SMS.SMSType', ...Array.from({ length: 400 }, (_, at) => `a${at}`)];
+  await topic.publish(
+    'a',
+    Object.assign({}, ...names.map((name, at) => messageAttribute(name, 'v', 'String', at + 1))),
+  );
+  assert.equal(Object.keys(JSON.parse((await bodiesIn(enveloped))[0]!).MessageAttributes).length, 401);
+  assert.equal(Object.keys((await arrived(raw))[0]!.MessageAttributes!).length, 401);
+});
+
+test('a policy that requires TLS denies the plain calls that it names, and can be removed', async () => {
+  const denied = { status: 403, message: /without TLS/ };
+  const [topic, queue] = [await TestTopic.created(client), await inGroup(1)];
+  await topic.subscribe(queue);
+  const Policy = policyOf(denial('sqs:SendMessage', queue.arn), denial('sqs:*', `${queue.arn}-other`));
+  await queue.call('SetQueueAttributes', { Attributes: { Policy } });
+  await assert.rejects(
+    queue.call('SendMessageBatch', { Entries: [{ Id: 'a', MessageBody: 'a' }] }),
+    /without TLS/,
+  );
+  assert.match((await synod(`queue send ${queue.name} a`)).stderr, /without TLS/);
+  await topic.publish('from the topic');
+  assert.deepEqual(await bodiesIn(queue), ['from the topic']);
+  await queue.call('SetQueueAttributes', { Attributes: { Policy: policyOf(denial('SQS:*', undefined)) } });
+  await assert.rejects(queue.receive(), /without TLS/);
+  await assert.rejects(
+    queue.call('SetQueueAttributes', { Attributes: { Policy: '', DelaySeconds: '1' } }),
+    /without TLS/,
+  );
+  await queue.call('SetQueueAttributes', { Attributes: { Policy: '' } });
+  await queue.receive();
+
+  const setPolicy = (AttributeValue: string) =>
+    topic.call('SetTopicAttributes', { AttributeName: 'Policy', AttributeValue });
+  await setPolicy(policyOf(denial('sns:Publish', topic.arn)));
+  await assert.rejects(topic.publish('a'), { ...denied, code: 'AuthorizationError' });
+  assert.match(await topic.call('GetTopicAttributes'), /SecureTransport/);
+  await setPolicy(policyOf(denial('sns:*', topic.arn)));
+  await assert.rejects(topic.call('DeleteTopic'), denied);
+  await setPolicy('');
+  await topic.publish('a');
+});
+
+test("each action in Amazon's models works under its own service, or is refused as not implemented", async () => {
+  const versions: Texts = { sqs: '2012-11-05', sns: '2010-03-31', sts: '2011-06-15' };
+  const rows = readFileSync(join(import.meta.dirname, 'wire/actions.tsv'), 'utf8')
+    .trim()
+    .split('\n')
+    .slice(1);
+  for (const row of rows) {
+    const [service = '', action, isImplemented] = row.split('\t');
+    const { text } = await client.post(`Action=${action}&Version=${versions[service]}`);
+    assert.match(text, new RegExp(`xmlns="[^"]*${versions[service]}/"`), row);
+    assert.equal(/InvalidAction.*does not implement/.test(text), isImplemented === 'no', row);
+    assert.equal(text.includes('InvalidAction'), isImplemented === 'no', row);
+  }
+  const { text } = await client.post('Action=GetCallerIdentity');
+  assert.deepEqual(textsIn(text, 'Account'), ['000000000000']);
 });
 
 test('TP3 an event arrives once in each queue, however late it is brought again', async () => {

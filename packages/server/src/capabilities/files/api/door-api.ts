@@ -1,18 +1,24 @@
 /** How the wire protocols of the file store, its *doors*, are mounted in its worker thread. */
 
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
+import type { FilePlace } from '@synod/coordination/files/model/file-values.ts';
 import type { Tasks } from '@synod/coordination/waiting/tasks.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
 import type { RemoteCalls } from '../../../engine/threads/call-channel.ts';
+
+/** What a probe asks for. `requests`: that this member takes them. The others also look at the disks of all members. */
+export type S3Need = 'requests' | 'reads' | 'writes';
 
 export interface S3MemberCalls {
   clusterVersion(): number;
   /** Why the user may not send events to this queue or topic. Undefined: the user may. */
   eventTargetRefusal(target: string, user: string): Promise<string | undefined>;
   /** Why a load balancer should send no requests here. */
-  unreadiness(): Promise<string | undefined>;
+  unreadiness(need: S3Need): Promise<string | undefined>;
+  /** What would fail without this member. */
+  whyNeeded(): Promise<string | undefined>;
   /** As far as this member knows. Needs no quorum. */
-  hasBucket(bucket: string): Promise<boolean>;
+  holds(place: FilePlace): Promise<'file' | 'bucket' | 'nothing'>;
 }
 
 /** What the worker thread gives to the doors. `Calls` are the doors' own functions in the member's thread. */

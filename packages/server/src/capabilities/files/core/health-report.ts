@@ -114,6 +114,14 @@ export async function blobFindings(question: BlobHealthQuestion): Promise<Health
   ].filter((finding) => finding !== false);
 }
 
+/** For probes, which come often. It judges by the keeper's last round, and asks no member. */
+export function lackOfDisks(view: StoreView, need: 'reads' | 'writes'): string | undefined {
+  const running = view.disks.filter(({ isReachable }) => isReachable);
+  if (need === 'writes') return obstacleToWrites(view, running)?.cause;
+  const lost = blobsBelow(countCopies(view, running), 1);
+  return lost === 0 ? undefined : `blobs without a copy on a running member: ${lost}`;
+}
+
 async function assess({ life, members, without }: BlobHealthQuestion) {
   const view = await life.watch.probeAll();
   const ids = [...new Set([...members.map(({ id }) => id), ...view.disks.map(({ member }) => member)])];

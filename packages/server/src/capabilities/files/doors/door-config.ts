@@ -20,6 +20,8 @@ export interface FileSettings {
 
 /** With what the thread needs of the member's configuration. */
 export interface DoorConfig extends FileSettings {
+  /** `--sqs-account`. */
+  readonly account: string;
   readonly tls: ClientTls | undefined;
   readonly isAudited: boolean;
   readonly connections: ConnectionLimits;

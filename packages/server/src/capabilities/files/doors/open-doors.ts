@@ -6,7 +6,9 @@ import { BUSY, WorkRefusal } from '../../../base/admission/work-refusal.ts';
 import { outcomeOfHttp, SIGN_IN } from '../../../base/log/audit-entry.ts';
 import type { HttpHandler } from '../../../host/http/http-routes.ts';
 import { Listeners } from '../../../host/listeners.ts';
+import { STS_ACTION } from '../../../services/access-keys/caller-identity.ts';
 import { DoorAdmission } from '../access/admission.ts';
+import { TlsGuard } from '../access/tls-guard.ts';
 import type { DoorHost, OpenDoors } from '../api/door-api.ts';
 import { type Door, DoorExchange } from '../exchange/door-exchange.ts';
 import { DoorRefusal } from '../exchange/door-refusal.ts';
@@ -45,13 +47,17 @@ class ListeningDoors implements OpenDoors {
   constructor(host: DoorsHost, config: DoorConfig) {
     const { files, log } = host;
     const admission = new DoorAdmission((claim) => host.member.account(claim), config);
+    const tls = new TlsGuard(files);
     const sweeps = new LifecycleSweeps(host);
     const onHiddenName = (): number => this.counts.hiddenNames++;
     this.host = host;
     this.isAudited = config.isAudited;
     this.doors = {
-      s3: [new S3Door({ files, admission, sweeps, member: host.member, settings: config }), config.s3Urls],
-      webdav: [new WebdavDoor({ files, admission, onHiddenName }), config.webdavUrls],
+      s3: [
+        new S3Door({ files, admission, tls, sweeps, member: host.member, settings: config }),
+        config.s3Urls,
+      ],
+      webdav: [new WebdavDoor({ files, admission, tls, onHiddenName }), config.webdavUrls],
     };
     this.listeners = new Listeners({
       log,
@@ -88,7 +94,7 @@ class ListeningDoors implements OpenDoors {
     const { user, method, response } = exchange;
     const { action, target, hasCredentials } = door.describe(exchange);
     const line = { user, address, protocol: door.name, ...outcomeOfHttp(response.statusCode) };
-    if (!READING_METHODS.includes(method))
+    if (!READING_METHODS.includes(method) && action !== STS_ACTION)
       await this.host.member.audit({ ...line, action, target: { ...target, ...inBody } });
     else if (hasCredentials && user === undefined && line.outcome === 'denied')
       await this.host.member.audit({ ...line, action: SIGN_IN, target });

@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
+import { STS_ACTION } from '../../../services/access-keys/caller-identity.ts';
 import { ATTRIBUTE } from '../exchange/attribute-names.ts';
 import { requirePresent } from '../exchange/bucket-view.ts';
 import type { Door, DoorExchange } from '../exchange/door-exchange.ts';
@@ -11,10 +12,12 @@ import { toXml, XML_DECLARATION, XML_HEADERS } from '../exchange/xml-writer.ts';
 import { ENCRYPTION_HEADER, settleEncryption } from './operations/encryption.ts';
 import { postObject } from './operations/form-uploads.ts';
 import { answerProbe } from './operations/health-probes.ts';
-import { findOperation, operationOf } from './operations/operation-list.ts';
+import { answerOtherService } from './operations/other-services.ts';
 import { answerPublicly } from './operations/public-reads.ts';
+import { findOperation, operationOf } from './operations/routing.ts';
 import type { S3Parts } from './operations/s3-call.ts';
 import { corsHeaders, readCorsRules } from './rules/cors-rules.ts';
+import { policyActionsOf } from './rules/policy-actions.ts';
 import { errorElements } from './wire/error-elements.ts';
 import { refuseUnsupportedHeaders } from './wire/object-headers.ts';
 import { S3Error, s3ErrorOf } from './wire/s3-error.ts';
@@ -45,6 +48,7 @@ export class S3Door implements Door {
     this.requests.set(exchange, request);
     if (request.method === 'OPTIONS') return await this.answerPreflight(request);
     if (await answerProbe(this.parts, request)) return;
+    if (await answerOtherService(this.parts, request, this.signers)) return;
     const isPageInvited = await this.invitePage(request, request.method, []);
     if (request.isForm)
       return await postObject(this.parts, request, (fields) =>
@@ -67,6 +71,7 @@ export class S3Door implements Door {
     await exchange.firstTurn();
     if (!operation.readsPast) requirePresent(request.place);
     if (operation.right !== 'own') await signer.visitor.require(operation.right, request.place);
+    await this.parts.tls.require(exchange, policyActionsOf(operation.name, request));
     refuseUnsupportedHeaders(request);
     settleEncryption(this.parts, request);
     const files = exchange.paced(this.parts.files);
@@ -77,7 +82,7 @@ export class S3Door implements Door {
     const request = this.requests.get(exchange);
     if (request === undefined) return { action: exchange.method, target: {}, hasCredentials: false };
     const { bucketName: bucket, place, headers } = request;
-    const action = findOperation(request)?.name ?? exchange.operation;
+    const action = (exchange.operation !== STS_ACTION && findOperation(request)?.name) || exchange.operation;
     const source = headers.get(action === 'RenameObject' ? 'x-amz-rename-source' : 'x-amz-copy-source');
     return {
       action,

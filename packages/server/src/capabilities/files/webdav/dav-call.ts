@@ -5,6 +5,7 @@ import type { FileAccess } from '@synod/coordination/files/model/file-access.ts'
 import type { ChangeManner, FileTarget } from '@synod/coordination/files/model/file-changes.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import type { DoorAdmission, DoorVisitor } from '../access/admission.ts';
+import type { TlsGuard } from '../access/tls-guard.ts';
 import { requirePresent } from '../exchange/bucket-view.ts';
 import type { DoorExchange } from '../exchange/door-exchange.ts';
 import type { XmlElement } from '../exchange/xml-element.ts';
@@ -17,6 +18,7 @@ import { DOCUMENT_BYTES_MAX } from './limits.ts';
 export interface DavParts {
   readonly files: FileAccess;
   readonly admission: DoorAdmission;
+  readonly tls: TlsGuard;
   /** A listing has left out a name that no mount can show. */
   readonly onHiddenName: () => void;
 }

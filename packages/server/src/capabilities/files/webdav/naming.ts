@@ -22,6 +22,7 @@ import {
   requireExisting,
   requireParent,
 } from './dav-resource.ts';
+import { policyActionsOf } from './policy-actions.ts';
 
 export async function makeFolder(call: DavCall): Promise<void> {
   const { exchange, resource } = call;
@@ -81,6 +82,10 @@ async function planTransfer(
   const created = bareResource(resource.kind, names);
   await requireWritable(call, created);
   const destination = await findResource(call.files, names);
+  await call.tls.require(call.exchange, [
+    ...policyActionsOf('PUT', created),
+    ...(exists(destination) ? policyActionsOf('DELETE', destination) : []),
+  ]);
   requireParent(destination);
   const shared = Math.min(names.length, resource.names.length);
   if (names.slice(0, shared).every((name, at) => name === resource.names[at]))

@@ -21,6 +21,7 @@ import {
 import { listHolds, parseIfHeader, tokensIn } from './if-header.ts';
 import { lock, unlock } from './locking.ts';
 import { copy, makeFolder, move, remove } from './naming.ts';
+import { policyActionsOf } from './policy-actions.ts';
 import { propfind, proppatch } from './properties.ts';
 
 const METHODS: Readonly<Record<string, (call: DavCall) => Promise<void>>> = {
@@ -70,6 +71,7 @@ export class WebdavDoor implements Door {
     if (method === undefined) throw new DavError(405, `The methods are ${ALLOW}.`);
     await exchange.firstTurn();
     const resource = await this.findVisible(visitor, exchange.url);
+    await this.parts.tls.require(exchange, policyActionsOf(exchange.method, resource));
     await method({
       ...this.parts,
       files: exchange.paced(this.parts.files),

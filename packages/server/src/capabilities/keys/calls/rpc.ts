@@ -15,6 +15,8 @@ export interface CallMetadata {
   /** From the client's verified certificate; undefined if it showed none. */
   readonly peerCommonName?: string | undefined;
   readonly peerAddress?: string | undefined;
+  /** 0: none. Undefined: not known. */
+  readonly tlsVersion?: number | undefined;
 }
 
 export interface FailingCall {

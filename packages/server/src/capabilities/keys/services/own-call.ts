@@ -62,7 +62,7 @@ function answer(
   if (request === undefined || context.refuses(call, calls.isLocal(request.service))) return;
   work.identify(caller?.kind === 'user' ? caller.name : undefined, calls.kindOf(request));
   if (work.isBehind) call.slowDown?.();
-  work.later(() => serve(context, calls, call, work, { ...request, caller }));
+  work.later(() => serve(context, calls, call, work, { ...request, caller, tlsVersion: call.tlsVersion }));
 }
 
 function serve(

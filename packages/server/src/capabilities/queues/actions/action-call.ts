@@ -12,6 +12,7 @@ import type { RequestParameters } from '../model/parameters.ts';
 import { nameInUrl } from '../model/queue-names.ts';
 import type { SqsSettings } from '../model/settings.ts';
 import { SqsError, shown } from '../model/sqs-error.ts';
+import { type ExposedCall, requireTls } from '../model/tls-policy.ts';
 
 /** What all calls at a member share. */
 export interface QueueMember {
@@ -24,6 +25,8 @@ export interface QueueMember {
 export interface QueueCaller {
   readonly member: QueueMember;
   readonly user: string | undefined;
+  /** Set if a policy that requires TLS may deny the call. */
+  readonly exposed?: ExposedCall | undefined;
 }
 
 export interface ActionCall extends QueueCaller {
@@ -67,6 +70,8 @@ export function demand(caller: QueueCaller, name: string, right: QueueRight, adv
       'AccessDenied',
       `The user ${caller.user ?? '(none)'} needs a role with the permission ${right} for the key ${shown(keyOfQueue(name))}, or for a prefix of it that begins with //. ${advice}`.trimEnd(),
     );
+  const { exposed, member } = caller;
+  if (exposed) requireTls(exposed, { kind: 'queue', name }, member.broker.named(name)?.definition.attributes);
 }
 
 /** The name in QueueUrl, if the caller has the right. Others do not learn whether the queue exists. */

@@ -35,7 +35,7 @@ export async function createQueue(call: ActionCall): Promise<object> {
   const wanted = readWanted(call);
   const { name } = wanted;
   // Many senders make sure of their queue at every start.
-  if (!isPermitted(call, name, 'read or write')) demand(call, name, 'readwrite', FOR_SENDERS);
+  demand(call, name, isPermitted(call, name, 'read or write') ? 'read or write' : 'readwrite', FOR_SENDERS);
   await catchUp(broker.service);
   let queue = broker.named(name);
   while (queue === undefined) {

@@ -1,9 +1,9 @@
 /** The actions that read and change the attributes, tags and policy of a queue. */
 
-import { keyOfQueue } from '@synod/coordination/auth/guarded-names.ts';
 import { parseJsonInput } from '../../../host/json-input.ts';
+import { TLS_STATEMENTS_SINCE } from '../../../services/access-keys/tls-statements.ts';
 import { MessageCounts } from '../broker/message-counts.ts';
-import { refuseUnenforced, statementsOf } from '../model/access-policy.ts';
+import { changesTls, refuseUnenforced, statementsOf } from '../model/access-policy.ts';
 import {
   allowsSource,
   mergeAttributes,
@@ -137,12 +137,10 @@ export function deadLetterTarget(
 
 /** @throws SqsError if the changes ask for a policy that would not be enforced */
 export function checkQueuePolicy({ member }: ActionCall, name: string, changes: QueueAttributes): void {
-  refuseUnenforced({
-    next: changes.Policy,
-    present: member.broker.named(name)?.definition.attributes.Policy,
-    account: member.settings.account,
-    key: keyOfQueue(name),
-  });
+  const [next, present] = [changes.Policy, member.broker.named(name)?.definition.attributes.Policy];
+  refuseUnenforced({ next, present, account: member.settings.account, owner: { kind: 'queue', name } });
+  if (changesTls(next, present))
+    member.broker.demandVersion(TLS_STATEMENTS_SINCE, 'A policy that requires TLS');
 }
 
 async function changeAttributes(

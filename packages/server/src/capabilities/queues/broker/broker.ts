@@ -22,7 +22,7 @@ import {
   type QueueVersion,
   SKIPPING_NAME,
 } from '../model/queue-definition.ts';
-import { noSuchQueue, SqsError } from '../model/sqs-error.ts';
+import { noSuchQueue, SqsError, VersionTooLow } from '../model/sqs-error.ts';
 import type { HostStreams } from '../streams/question-streams.ts';
 import { type CopiesHost, GroupCopies } from './group-copies.ts';
 import { GroupRouter } from './group-router.ts';
@@ -217,6 +217,11 @@ export class QueueBroker {
         'UnsupportedOperation',
         'This call needs every member on this release. Start or upgrade the others.',
       );
+  }
+
+  /** @param what the subject of a sentence @throws SqsError while a member may run a release before this cluster version */
+  demandVersion(version: number, what: string): void {
+    if (this.host.clusterVersion() < version) throw new VersionTooLow(what, version);
   }
 
   /** Whether the rules of cluster version 4 hold in a group. A copy takes the cluster's version when it is opened. */

@@ -18,9 +18,10 @@ const MAP = /^(Attribute|MessageAttribute|MessageSystemAttribute|Tag|tag)s?$/;
 
 /** @throws SqsError */
 export function inputOfForm(form: string, service: 'sqs' | 'sns' = 'sqs'): Record<string, unknown> {
-  const fields = form.split('&', FORM_FIELDS_MAX + 1);
-  if (fields.length > FORM_FIELDS_MAX)
-    throw new SqsError('InvalidParameterValue', `A request has at most ${FORM_FIELDS_MAX} fields.`);
+  const fieldsMax = FORM_FIELDS_MAX[service];
+  const fields = form.split('&', fieldsMax + 1);
+  if (fields.length > fieldsMax)
+    throw new SqsError('InvalidParameterValue', `A request has at most ${fieldsMax} fields.`);
   const root: FieldTree = { children: new Map() };
   for (const field of fields) {
     const [name = ''] = field.split('=', 1);

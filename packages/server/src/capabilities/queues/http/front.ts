@@ -11,15 +11,24 @@ import type { BasicHost } from '../../../host/host.ts';
 import { holdAnswer } from '../../../host/http/large-answer.ts';
 import { type BodyProblem, receiveWholeBody } from '../../../host/http/whole-body.ts';
 import { WaitingClient } from '../../../host/own-calls.ts';
+import {
+  callerIdentity,
+  STS_ACTION,
+  stsActionIn,
+  stsRefusal,
+} from '../../../services/access-keys/caller-identity.ts';
+import { tlsVersionOf } from '../../../services/access-keys/tls-statements.ts';
 import type { ActionCall, QueueMember } from '../actions/action-call.ts';
 import { groupsOf } from '../actions/write-costs.ts';
 import { REQUEST_BYTES_MAX, TRACE_HEADER_LENGTH_MAX } from '../model/limits.ts';
 import { RequestParameters } from '../model/parameters.ts';
 import { SqsError } from '../model/sqs-error.ts';
+import { exposureOf } from '../model/tls-policy.ts';
 import { AuditedAction } from './audited-action.ts';
 import { JSON_FORM, TARGET_HEADER } from './json-form.ts';
 import type { Signers } from './signers.ts';
 import { asksForSns, SNS_FORM } from './sns-form.ts';
+import { STS_FORM } from './sts-form.ts';
 import type { WireForm } from './wire-form.ts';
 import { XML_FORM } from './xml-form.ts';
 
@@ -36,7 +45,11 @@ export interface SqsFrontParts {
   failed(error: unknown): SqsError;
 }
 
-const KINDS = { sqs: kindsOf('sqs', /^ChangeMessageVisibility/), sns: kindsOf('sns') } as const;
+const KINDS = {
+  sqs: kindsOf('sqs', /^ChangeMessageVisibility/),
+  sns: kindsOf('sns'),
+  sts: kindsOf('sqs'),
+} as const;
 /** The answer to any other action must be sent, because the action has had its effect. */
 const READ = /^(Get|List|Describe|Peek)/;
 /**
@@ -86,7 +99,16 @@ export class SqsFront {
       });
       // Checking the signature takes time too. Until then the request counts for its address.
       await work.turn();
-      if (form === XML_FORM && asksForSns(request, body)) form = SNS_FORM;
+      if (form === XML_FORM) {
+        // The fields are parsed only after the signature is checked.
+        const fields = `${request.url}&${body.toString('latin1')}`;
+        const ofSts = stsActionIn(fields);
+        if (ofSts !== undefined) form = STS_FORM;
+        else if (asksForSns(fields)) form = SNS_FORM;
+        // Some of these have no signature.
+        if (ofSts !== undefined && ofSts !== STS_ACTION)
+          throw new SqsError('InvalidAction', stsRefusal(ofSts));
+      }
       const { action, output } = await this.answer(request, body, form, { client, work }, audited).finally(
         work.keepWrite(),
       );
@@ -119,6 +141,7 @@ export class SqsFront {
     audited?.asked(user, action, input);
     work.identify(user, KINDS[form.service](action));
     await (WRITE.test(action) ? work.writeTurn(body.length, 1, groupsOf(member, input)) : work.turn());
+    if (form === STS_FORM) return { action, output: callerIdentity(member.settings.account, user) };
     const { headers } = request;
     const invocation = headers['amz-sdk-invocation-id'] as string | undefined;
     const isSecure = request.socket instanceof TLSSocket || headers['x-forwarded-proto'] === 'https';
@@ -126,6 +149,7 @@ export class SqsFront {
       member,
       user,
       sender,
+      exposed: exposureOf({ service: form.service, action, input }, tlsVersionOf(request)),
       input: new RequestParameters(input, action),
       origin: `${isSecure ? 'https' : 'http'}://${headers.host ?? 'localhost'}`,
       invocation,

@@ -17,7 +17,7 @@ export const JSON_FORM: WireForm = {
     if (method !== 'POST' || !target.startsWith(TARGET_PREFIX) || !ACTIONS.has(action))
       throw new SqsError(
         'UnknownOperationException',
-        `There is no ${method} of ${shown(target)}. This port takes a POST of an action of Amazon SQS.`,
+        `Synod does not implement a ${method} of ${shown(target)}. This port takes a POST of an action of Amazon SQS.`,
       );
     const input = parseJsonInput(textOfBody(body) || '{}');
     if (input === undefined) throw new SqsError('InvalidParameterValue', JSON_INPUT_RULE);

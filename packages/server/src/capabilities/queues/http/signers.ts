@@ -37,6 +37,7 @@ export class Signers {
     this.checks = {
       sqs: new SignatureCheck({ ...parts, service: 'sqs' }),
       sns: new SignatureCheck({ ...parts, service: 'sns' }),
+      sts: new SignatureCheck({ ...parts, service: 'sts' }),
     };
   }
 

@@ -1,5 +1,4 @@
 /** The protocol of Amazon SNS: forms and XML, in which lists have `member`s and maps have `entry`s. */
-import type { IncomingMessage } from 'node:http';
 import { SqsError, shown } from '../model/sqs-error.ts';
 import { TOPIC_ACTIONS } from '../topics/topic-actions.ts';
 import { inputOfForm } from './form-fields.ts';
@@ -10,7 +9,6 @@ const NAMESPACE = 'http://sns.amazonaws.com/doc/2010-03-31/';
 
 export const SNS_FORM: WireForm = {
   service: 'sns',
-  contentType: 'text/xml',
   read(request, body) {
     const input = inputOfForm(formOf(request, body), 'sns');
     const action = input['Action'];
@@ -21,25 +19,29 @@ export const SNS_FORM: WireForm = {
     )
       throw new SqsError(
         'InvalidAction',
-        `Synod has no ${request.method} of ${shown(action)}. Of Amazon SNS it offers topics whose subscribers are queues, and roles decide the rights.`,
+        `Synod does not implement a ${request.method} of ${shown(action)}. Of Amazon SNS it offers topics whose subscribers are queues, and roles decide the rights.`,
       );
     return { action, input };
   },
-  writeAnswer: (action, output, RequestId) =>
-    rootOf(`${action}Response`, { [`${action}Result`]: output, ResponseMetadata: { RequestId } }),
-  writeError: ({ fault, code, message }, RequestId) =>
-    rootOf('ErrorResponse', { Error: { Type: fault, Code: code, Message: message }, RequestId }),
+  ...answersIn(NAMESPACE),
 };
 
-/** By the version of the API, or else by the action. The fields are parsed only after the signature is checked. */
-export function asksForSns({ url = '/' }: IncomingMessage, body: Buffer): boolean {
-  const fields = `${url}&${body.toString('latin1')}`;
+/** By the version of the API, or else by the action. @param fields of the query and the body, not parsed */
+export function asksForSns(fields: string): boolean {
   const action = /[?&]Action=(\w{1,64})/.exec(fields)?.[1] ?? '';
   return TOPIC_ACTIONS.has(action) || /[?&]Version=2010-03-31(&|$)/.test(fields);
 }
 
-function rootOf(name: string, fields: object): string {
-  return `<?xml version="1.0"?><${name} xmlns="${NAMESPACE}">${contentOf(name, fields)}</${name}>`;
+export function answersIn(namespace: string): Pick<WireForm, 'contentType' | 'writeAnswer' | 'writeError'> {
+  const rootOf = (name: string, fields: object): string =>
+    `<?xml version="1.0"?><${name} xmlns="${namespace}">${contentOf(name, fields)}</${name}>`;
+  return {
+    contentType: 'text/xml',
+    writeAnswer: (action, output, RequestId) =>
+      rootOf(`${action}Response`, { [`${action}Result`]: output, ResponseMetadata: { RequestId } }),
+    writeError: ({ fault, code, message }, RequestId) =>
+      rootOf('ErrorResponse', { Error: { Type: fault, Code: code, Message: message }, RequestId }),
+  };
 }
 
 function contentOf(name: string, value: unknown): string {

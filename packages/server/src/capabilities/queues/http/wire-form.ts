@@ -1,11 +1,11 @@
-/** What the JSON form and the XML form of SQS, and the form of SNS, have in common. */
+/** What the JSON form and the XML form of SQS, and the forms of SNS and STS, have in common. */
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import { SqsError } from '../model/sqs-error.ts';
 
 export interface WireForm {
   /** As signatures name it. */
-  readonly service: 'sqs' | 'sns';
+  readonly service: 'sqs' | 'sns' | 'sts';
   readonly contentType: string;
   /** The action is one that exists. @throws SqsError */
   read(request: IncomingMessage, body: Buffer): { readonly action: string; readonly input: object };

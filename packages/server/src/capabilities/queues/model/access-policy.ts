@@ -1,11 +1,19 @@
 /**
  * Policies of queues and topics. Roles decide who may do what, so a policy is accepted only if it asks for what is
- * already so: that topics and buckets may send, or that the cluster's own account may act.
+ * already so: that topics and buckets may send, or that the cluster's own account may act. It may also require TLS.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { keyOfQueue, keyOfTopic } from '@synod/coordination/auth/guarded-names.ts';
 import { parseJsonInput } from '../../../host/json-input.ts';
+import {
+  pairsOf,
+  readTlsStatement,
+  TLS_STATEMENT_RULE,
+  tlsStatementsIn,
+} from '../../../services/access-keys/tls-statements.ts';
 import { isRecord } from './parameters.ts';
 import { SqsError, shown } from './sqs-error.ts';
+import { isAbout, type PolicyOwner, SERVICE_OF } from './tls-policy.ts';
 
 type Statement = Readonly<Record<string, unknown>>;
 
@@ -14,8 +22,7 @@ export interface PolicyChange {
   /** Its statements pass, because earlier releases kept every policy. */
   readonly present?: string | undefined;
   readonly account: string;
-  /** The key that roles need permissions for. */
-  readonly key: string;
+  readonly owner: PolicyOwner;
 }
 
 const FIELDS = ['Sid', 'Effect', 'Principal', 'Action', 'Resource', 'Condition'];
@@ -30,7 +37,8 @@ export function statementsOf(policy: Statement): Record<string, unknown>[] {
 }
 
 /** @throws SqsError */
-export function refuseUnenforced({ next = '', present = '', account, key }: PolicyChange): void {
+export function refuseUnenforced({ next = '', present = '', account, owner }: PolicyChange): void {
+  const key = (owner.kind === 'queue' ? keyOfQueue : keyOfTopic)(owner.name);
   const [policy, stored] = [parseJsonInput(next) ?? {}, parseJsonInput(present) ?? {}];
   const stray = Object.keys(policy).find(
     (name) => !isWellFormed(name, policy[name]) && !isDeepStrictEqual(policy[name], stored[name]),
@@ -41,8 +49,13 @@ export function refuseUnenforced({ next = '', present = '', account, key }: Poli
       `Synod would not enforce this policy, because it cannot read its field ${shown(stray)}. A policy has Version, Id, and a list of objects as its Statement.`,
     );
   const kept = statementsOf(stored);
+  // Tools give several queues one policy, with a statement for each.
+  const isGuarded = tlsStatementsIn(next).some((one) => isAbout(one, owner));
   for (const statement of statementsOf(policy)) {
-    const wish = unenforcedWish(statement, account);
+    const wish =
+      statement['Effect'] === 'Deny'
+        ? unenforcedDenial(statement, owner, isGuarded)
+        : unenforcedWish(statement, account);
     if (wish !== undefined && !kept.some((other) => isDeepStrictEqual(other, statement)))
       throw new SqsError(
         'UnsupportedOperation',
@@ -51,8 +64,26 @@ export function refuseUnenforced({ next = '', present = '', account, key }: Poli
   }
 }
 
+/** Whether the change makes the policy require TLS, or require it in another way. */
+export function changesTls(next: string | undefined, present: string | undefined): boolean {
+  const wanted = tlsStatementsIn(next);
+  return wanted.length > 0 && !isDeepStrictEqual(wanted, tlsStatementsIn(present));
+}
+
 function isWellFormed(field: string, value: unknown): boolean {
   return field === 'Statement' ? [value].flat().every(isRecord) : field === 'Version' || field === 'Id';
+}
+
+function unenforcedDenial(
+  statement: Statement,
+  { kind, name }: PolicyOwner,
+  isGuarded: boolean,
+): string | undefined {
+  const actions = readTlsStatement(statement)?.actions;
+  if (actions === undefined) return `has the Effect Deny. ${TLS_STATEMENT_RULE}`;
+  const foreign = actions.find((action) => action !== '*' && !action.startsWith(`${SERVICE_OF[kind]}:`));
+  if (foreign !== undefined) return `has the Action ${shown(foreign)}, which no ${kind} has`;
+  return isGuarded ? undefined : `has a Resource that is not the ${kind} ${name}`;
 }
 
 function unenforcedWish(statement: Statement, account: string): string | undefined {
@@ -77,9 +108,4 @@ function unenforcedWish(statement: Statement, account: string): string | undefin
     if (foreign !== undefined) return `gives rights to ${foreign === '*' ? 'everybody' : shown(foreign)}`;
   }
   return undefined;
-}
-
-/** What is no object counts as one with an empty key, so that it does not pass unseen. */
-function pairsOf(value: unknown): [string, unknown][] {
-  return isRecord(value) ? Object.entries(value) : [['', value]];
 }

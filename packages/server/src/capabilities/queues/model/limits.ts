@@ -52,8 +52,8 @@ export const PEEK_BYTES_MAX = 2 * MESSAGE_BYTES_MAX;
 export const QUEUES_A_STEP = 200;
 /** How long a request waits for a member to start, a group to open, or a leader to be elected. Past it: 503. */
 export const UNAVAILABLE_AFTER_MS = 5_000;
-/** Fields of a form. A full batch has less than half as many. */
-export const FORM_FIELDS_MAX = 1_000;
+/** Fields of a form. A full batch of SQS has less than half as many. SNS takes any number of attributes, with three fields each. */
+export const FORM_FIELDS_MAX = { sqs: 1_000, sns: 5_000 } as const;
 
 /** The stream on which a member asks the hosts of groups. The number is the version of its frames and of `GROUP_QUESTIONS`. */
 export const QUESTION_STREAM = 'queues-1';

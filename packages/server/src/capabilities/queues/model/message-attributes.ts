@@ -16,6 +16,7 @@ export const FORBIDDEN_CHARACTER = /[^\t\n\r -\ud7ff\ue000-\ufffd\u{10000}-\u{10
 export const ALLOWED_CHARACTERS = '#x9 | #xA | #xD | #x20 to #xD7FF | #xE000 to #xFFFD | #x10000 to #x10FFFF';
 
 const NAME = /^(?!aws\.|amazon\.)[\p{L}\d_-]+(\.[\p{L}\d_-]+)*$/iu;
+const PUBLISHED_NAME = new RegExp(`${NAME.source}|^AWS\\.(SNS|MM)(\\.[\\w-]+)+$`, NAME.flags);
 const TYPE = /^(String|Number|Binary)(\..+)?$/;
 const NUMBER = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 const BASE64 = /^[A-Za-z\d+/=\r\n]+$/;
@@ -29,12 +30,20 @@ export function readMessageAttributes(entry: RequestParameters): MessageAttribut
       pairs.length,
       `A message has at most ${MESSAGE_ATTRIBUTES_MAX} attributes`,
     );
-  return pairs.map(readAttribute).sort((one, other) => (one.name < other.name ? -1 : 1));
+  return pairs.map((pair) => readAttribute(pair)).sort(byName);
+}
+
+/** As `readMessageAttributes`. A topic takes any number, and also those that Amazon reserves for SMS and push messages. */
+export function readPublishedAttributes(entry: RequestParameters): MessageAttribute[] {
+  return entry
+    .pairs('MessageAttributes')
+    .map((pair) => readAttribute(pair, PUBLISHED_NAME))
+    .sort(byName);
 }
 
 /** The only system attribute that a sender may set. @throws SqsError */
 export function readTraceHeader(entry: RequestParameters): MessageAttribute[] {
-  const attributes = entry.pairs('MessageSystemAttributes').map(readAttribute);
+  const attributes = entry.pairs('MessageSystemAttributes').map((pair) => readAttribute(pair));
   for (const { name, type, value } of attributes)
     if (name !== 'AWSTraceHeader' || type !== 'String' || value.length > TRACE_HEADER_LENGTH_MAX)
       throw invalidValue(
@@ -93,10 +102,10 @@ export function attributesOutput(attributes: readonly MessageAttribute[]): objec
   );
 }
 
-function readAttribute([name, given]: readonly [string, unknown]): MessageAttribute {
+function readAttribute([name, given]: readonly [string, unknown], form = NAME): MessageAttribute {
   const invalid = (rule: string): SqsError =>
     new SqsError('InvalidParameterValue', `Message (user) attribute '${shown(name)}' must ${rule}.`);
-  if (name.length > ATTRIBUTE_NAME_LENGTH_MAX || !NAME.test(name))
+  if (name.length > ATTRIBUTE_NAME_LENGTH_MAX || !form.test(name))
     throw invalid(
       `have a name of 1 to ${ATTRIBUTE_NAME_LENGTH_MAX} letters, digits, _ and -, with single dots between them, that begins with neither AWS. nor Amazon`,
     );
@@ -114,6 +123,10 @@ function readAttribute([name, given]: readonly [string, unknown]): MessageAttrib
   if (type.startsWith('Number') && !NUMBER.test(text)) throw invalid('contain a number');
   if (FORBIDDEN_CHARACTER.test(text)) throw invalid(`contain only the characters ${ALLOWED_CHARACTERS}`);
   return { name, type, value };
+}
+
+function byName(one: MessageAttribute, other: MessageAttribute): number {
+  return one.name < other.name ? -1 : 1;
 }
 
 export function isBinary(type: string): boolean {

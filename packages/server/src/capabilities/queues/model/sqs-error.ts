@@ -2,6 +2,7 @@
  * The errors of the API, each with its HTTP status, its code in the XML form, and its type in JSON. The common ones also
  * have the texts of AWS, because many share a code and programs tell them apart by their text.
  */
+import { FINISH_UPGRADE } from '@synod/coordination/versions/versions-module.ts';
 import { StacklessError } from '../../../base/runtime/stackless-error.ts';
 
 interface ErrorForm {
@@ -80,6 +81,16 @@ export class SqsError extends StacklessError {
   forTopics(): SqsError {
     const { sns: [status, code] = [this.status, this.name] }: ErrorForm = ERRORS[this.name];
     return Object.assign(new SqsError(this.name, this.message), { status, code });
+  }
+}
+
+/** The action has changed nothing. It can be repeated when the cluster version has risen. */
+export class VersionTooLow extends SqsError {
+  readonly version: number;
+
+  constructor(what: string, version: number) {
+    super('UnsupportedOperation', `${what} needs cluster version ${version}: ${FINISH_UPGRADE}.`);
+    this.version = version;
   }
 }
 

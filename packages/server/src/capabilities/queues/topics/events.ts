@@ -28,7 +28,7 @@ async function checkEventTarget(call: TopicCall): Promise<undefined> {
   const { member, input } = call;
   const { kind, name } = targetOf(input);
   const user = input.text('User') ?? call.user;
-  if (user !== undefined) (kind === 'queue' ? demand : demandTopic)({ member, user }, name, 'write');
+  if (user !== undefined) (kind === 'queue' ? demand : demandTopic)({ ...call, user }, name, 'write');
   await (kind === 'queue' ? member.broker : call.topics).current(name);
 }
 

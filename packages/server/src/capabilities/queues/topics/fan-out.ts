@@ -29,6 +29,8 @@ import type { DefinedTopic, StoredSubscription } from './topic-registry.ts';
 const COPIES_BYTES_MAX = 64 * 1024 * 1024;
 /** The values that filters test in one step, and their characters. */
 const MATCHING_STEP: ApplyLimits = { keysATurn: 4_096, bytesATurn: 1024 * 1024 };
+/** JSON leaves these as they are, and XML cannot carry them. */
+const NONCHARACTERS = /[\ufffe\uffff]/g;
 /** Parsers such as AWS Powertools require a URL. All subscriptions share one envelope, so it leads nowhere (RFC 2606). */
 const UNSUBSCRIBE_URL = 'https://synod.invalid/?Action=Unsubscribe';
 
@@ -206,7 +208,9 @@ function envelope(arn: string, message: TopicMessage, to: readonly PartAddress[]
     MessageAttributes: pairs.length === 0 ? undefined : Object.fromEntries(pairs),
     SequenceNumber: isNumbered ? sequenceNumberOf(0) : undefined,
   };
-  const body = Buffer.from(JSON.stringify(notification));
+  const body = Buffer.from(
+    JSON.stringify(notification).replace(NONCHARACTERS, (sign) => `\\u${sign.charCodeAt(0).toString(16)}`),
+  );
   const content = encodeContent(id, { ...message, attributes: [], body });
   const numberAt = isNumbered
     ? Buffer.from(content).lastIndexOf(body) + body.length - NUMBER_DIGITS - '"}'.length

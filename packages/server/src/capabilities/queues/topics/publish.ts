@@ -10,18 +10,16 @@ import {
   FORBIDDEN_CHARACTER,
   type MessageAttribute,
   md5OfAttributes,
-  readMessageAttributes,
+  readPublishedAttributes,
 } from '../model/message-attributes.ts';
 import { messageIdOf, sequenceNumberOf } from '../model/message-content.ts';
 import type { RequestParameters } from '../model/parameters.ts';
 import { orError, SqsError } from '../model/sqs-error.ts';
 import { fanOut, type TopicMessage } from './fan-out.ts';
+import { publishedBytesMax } from './topic-attributes.ts';
 import { permittedTopic, type TopicCall } from './topic-call.ts';
 import { invalidParameter } from './topic-names.ts';
 import type { DefinedTopic } from './topic-registry.ts';
-
-/** Of one message with its attributes, and of all messages in a batch. */
-const PUBLISHED_BYTES_MAX = 256 * 1024;
 
 type Draft = Omit<TopicMessage, 'id'>;
 
@@ -42,10 +40,11 @@ export async function publishBatch(call: TopicCall): Promise<object> {
   const drafts = Array.from(entries.values(), (entry) => orError(() => readDraft(call, topic, entry)));
   const valid = drafts.filter(isValid);
   const bytes = valid.reduce((sum, draft) => sum + bytesOf(draft), 0);
-  if (bytes > PUBLISHED_BYTES_MAX)
+  const bytesMax = publishedBytesMax(topic.attributes);
+  if (bytes > bytesMax)
     throw new SqsError(
       'BatchRequestTooLong',
-      `A batch has at most ${PUBLISHED_BYTES_MAX} bytes, and this one has ${bytes}.`,
+      `A batch has at most ${bytesMax} bytes, the topic's MaximumMessageSize, and this one has ${bytes}.`,
     );
   const answers = valid.length === 0 ? [] : await publishDrafts(call, topic, valid);
   return batchOutput(
@@ -85,22 +84,23 @@ function readDraft(
   topic: DefinedTopic,
   entry: RequestParameters,
 ): Draft {
-  const body = Buffer.from(textForQueues(entry));
+  const body = Buffer.from(textForQueues(entry, topic));
   const subject = entry.text('Subject');
   if (subject !== undefined && !(/^\P{Cc}{1,100}$/u.test(subject) && !FORBIDDEN_CHARACTER.test(subject)))
     throw invalidParameter('Subject', 'It has 1 to 100 characters, and no line break');
   const attributes = attributesIn(entry);
-  if (bytesOf({ body, attributes }) > PUBLISHED_BYTES_MAX)
+  const bytesMax = publishedBytesMax(topic.attributes);
+  if (bytesOf({ body, attributes }) > bytesMax)
     throw invalidParameter(
       'Message',
-      `Message too long. With its attributes it has at most ${PUBLISHED_BYTES_MAX} bytes`,
+      `Message too long. With its attributes it has at most ${bytesMax} bytes, the topic's MaximumMessageSize`,
     );
   const sentMs = member.broker.time.nowMs();
   const priority = priorityOf(attributes);
   return { sentMs, sender, traceHeader, subject, attributes, body, priority, ...idsIn(entry, topic, body) };
 }
 
-function textForQueues(entry: RequestParameters): string {
+function textForQueues(entry: RequestParameters, { subscriptions }: DefinedTopic): string {
   const structure = entry.text('MessageStructure');
   const given = entry.text('Message') ?? '';
   if (structure && structure !== 'json') throw invalidParameter('MessageStructure', 'It must be json');
@@ -112,16 +112,17 @@ function textForQueues(entry: RequestParameters): string {
     throw invalidParameter('Message Structure', 'No default entry in JSON message body');
   const text = typeof sqs === 'string' ? sqs : fallback;
   if (text === '') throw invalidParameter('Message', 'Empty message');
-  if (FORBIDDEN_CHARACTER.test(text))
+  // An envelope has escapes for them.
+  if (FORBIDDEN_CHARACTER.test(text) && subscriptions.some(({ isRaw }) => isRaw))
     throw invalidParameter(
       'Message',
-      `A queue takes only the characters ${ALLOWED_CHARACTERS}. Encode other data`,
+      `A subscription with raw delivery takes only the characters ${ALLOWED_CHARACTERS}. Encode other data`,
     );
   return text;
 }
 
 function attributesIn(entry: RequestParameters): MessageAttribute[] {
-  const attributes = orError(() => readMessageAttributes(entry));
+  const attributes = orError(() => readPublishedAttributes(entry));
   if (!isValid(attributes)) throw new SqsError('ParameterValueInvalid', attributes.message);
   if (attributes.some(({ name }) => name === 'synod.not-before'))
     throw new SqsError('ParameterValueInvalid', 'A topic delays no message. Give the queue a delay.');

@@ -1,5 +1,7 @@
 /** The attributes that clients may set on topics and subscriptions, with their checks. */
 import { parseJsonDocument, withoutByteOrderMark } from '../../../host/json-input.ts';
+import { MESSAGE_SIZE } from '../model/limits.ts';
+import { wholeIn } from '../model/parameters.ts';
 import { SqsError, shown } from '../model/sqs-error.ts';
 import { compileFilter } from './filter-policy.ts';
 import { invalidParameter } from './topic-names.ts';
@@ -9,6 +11,7 @@ type Pairs = readonly (readonly [string, string])[];
 /** Gives the value to keep. An empty one removes the attribute. @throws SqsError */
 type Rule = (value: string, name: string) => string;
 
+const DEFAULT_MESSAGE_BYTES = 256 * 1024;
 const POLICY_BYTES_MAX = 30 * 1024;
 const FILTER_BYTES_MAX = 256 * 1024;
 const BOOLEAN = oneOfWords('true', 'false');
@@ -19,6 +22,12 @@ const FOR_ALL: Readonly<Record<string, Rule>> = {
   DisplayName: (value, name) =>
     /^\P{Cc}{0,100}$/u.test(value) ? value : refuse(name, 'It has at most 100 characters'),
   Policy: (value, name) => value && checkedPolicy(value, name),
+  MaximumMessageSize: (value, name) =>
+    value &&
+    String(
+      wholeIn(value, MESSAGE_SIZE) ??
+        refuse(name, `It must be between ${MESSAGE_SIZE.min} and ${MESSAGE_SIZE.max}`),
+    ),
   FifoTopic: (value, name) => BOOLEAN(value, name).replace('false', ''),
   ContentBasedDeduplication: (value, name) =>
     BOOLEAN(value, name) === 'false' ? '' : refuse(name, 'Only a FIFO topic deduplicates'),
@@ -78,6 +87,11 @@ export function withSubscriptionAttributes(present: StoredSubscription, given: P
     ...next,
     filterPolicy: hasFilter ? JSON.stringify(JSON.parse(withoutByteOrderMark(next.filterPolicy))) : '',
   };
+}
+
+/** Of one message with its attributes, and of all messages in a batch. */
+export function publishedBytesMax(attributes: Readonly<Record<string, string>>): number {
+  return Number(attributes['MaximumMessageSize'] ?? DEFAULT_MESSAGE_BYTES);
 }
 
 function checkedPolicy(text: string, name: string): string {

@@ -72,11 +72,16 @@ export class TopicRegistry {
     return this.sorted;
   }
 
+  /** As far as this member knows. */
+  named(name: string): DefinedTopic | undefined {
+    const listing = this.directory.byName.get(name);
+    return listing && this.parse(listing);
+  }
+
   /** The topic as the cluster knows it now. Afterwards this member also knows all queues. */
   async current(name: string): Promise<DefinedTopic> {
     await catchUp(this.broker.service);
-    const listing = this.directory.byName.get(name);
-    return existingTopic(listing && this.parse(listing));
+    return existingTopic(this.named(name));
   }
 
   filterOf(subscription: StoredSubscription): MessageFilter | undefined {

@@ -2,15 +2,15 @@
 import { hash, randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { DescribedTopic } from '@synod/client/topic-messages.ts';
-import { keyOfTopic } from '@synod/coordination/auth/guarded-names.ts';
+import { TLS_STATEMENTS_SINCE } from '../../../services/access-keys/tls-statements.ts';
 import { catchUp } from '../broker/service-calls.ts';
-import { refuseUnenforced } from '../model/access-policy.ts';
+import { changesTls, refuseUnenforced } from '../model/access-policy.ts';
 import { TAG_LIMITS } from '../model/limits.ts';
 import { RequestParameters } from '../model/parameters.ts';
 import { isFifoName } from '../model/queue-names.ts';
 import { groupsAskedFor } from '../model/queue-tags.ts';
 import { SqsError } from '../model/sqs-error.ts';
-import { withTopicAttributes } from './topic-attributes.ts';
+import { publishedBytesMax, withTopicAttributes } from './topic-attributes.ts';
 import { demandTopic, mayUseTopic, permittedTopic, type TopicCall } from './topic-call.ts';
 import { checkTopicName, invalidParameter, topicArnOf } from './topic-names.ts';
 import { type DefinedTopic, existingTopic, type TopicDefinition } from './topic-registry.ts';
@@ -18,6 +18,8 @@ import { type DefinedTopic, existingTopic, type TopicDefinition } from './topic-
 type Tags = TopicDefinition['tags'];
 
 const PAGE_ITEMS = 100;
+/** Members of an earlier release would not follow MaximumMessageSize. */
+const MESSAGE_SIZE_SINCE = 13;
 const GROUP_TAG = 'synod:group';
 
 export async function createTopic(call: TopicCall): Promise<object> {
@@ -28,8 +30,8 @@ export async function createTopic(call: TopicCall): Promise<object> {
   if (isFifoName(name) && !given.some(([key]) => key === 'FifoTopic')) given.push(['FifoTopic', 'false']);
   const tags = withTags({}, input);
   // Many publishers make sure of their topic at every start.
-  if (!mayUseTopic(call, name, 'read or write'))
-    demandTopic(call, name, 'readwrite', 'A publisher needs only write, and a subscriber only read.');
+  const right = mayUseTopic(call, name, 'read or write') ? 'read or write' : 'readwrite';
+  demandTopic(call, name, right, 'A publisher needs only write, and a subscriber only read.');
   await topics.change(name, (topic) => {
     const initial = isFifoName(name) ? { FifoTopic: 'true', ContentBasedDeduplication: 'false' } : {};
     const attributes = changedAttributes(call, name, topic?.attributes ?? initial, given);
@@ -180,13 +182,12 @@ function changedAttributes(
   given: readonly [string, string][],
 ): TopicDefinition['attributes'] {
   const attributes = withTopicAttributes(present, given, isFifoName(name));
-  const { account } = member.settings;
-  refuseUnenforced({
-    next: attributes['Policy'],
-    present: present['Policy'],
-    account,
-    key: keyOfTopic(name),
-  });
+  const policies = { next: attributes['Policy'], present: present['Policy'] };
+  refuseUnenforced({ ...policies, account: member.settings.account, owner: { kind: 'topic', name } });
+  if (changesTls(policies.next, policies.present))
+    member.broker.demandVersion(TLS_STATEMENTS_SINCE, 'A policy that requires TLS');
+  if (publishedBytesMax(attributes) !== publishedBytesMax(present))
+    member.broker.demandVersion(MESSAGE_SIZE_SINCE, 'MaximumMessageSize');
   return attributes;
 }
 
@@ -195,7 +196,7 @@ function withTags(present: Tags, input: RequestParameters): Tags {
   const given = input.list('Tags').map((item) => {
     const tag = new RequestParameters(item, 'Tags');
     const [key, value] = [tag.requiredText('Key'), tag.text('Value') ?? ''];
-    if (key.length > keyLength || value.length > valueLength)
+    if ([...key].length > keyLength || [...value].length > valueLength)
       throw invalidParameter('Tags', `A key has at most ${keyLength} characters, and a value ${valueLength}`);
     if (key.startsWith('synod:') && key !== GROUP_TAG)
       throw invalidParameter('Tags', `Synod's only tag for topics is ${GROUP_TAG}`);

@@ -1,5 +1,6 @@
 /** The settings that make files public or forbid that: ACLs, the policy, the public access block and the ownership. */
 import type { FileAttributes, FilePlace } from '@synod/coordination/files/model/file-values.ts';
+import { TLS_STATEMENTS_SINCE, tlsStatementsIn } from '../../../../services/access-keys/tls-statements.ts';
 import { ATTRIBUTE } from '../../exchange/attribute-names.ts';
 import type { XmlElement } from '../../exchange/xml-element.ts';
 import { receiveText, receiveXml, refuseXml } from '../../exchange/xml-reader.ts';
@@ -74,12 +75,15 @@ export async function getPolicy({ files, place, exchange }: S3Call): Promise<voi
 export async function putPolicy(call: S3Call): Promise<void> {
   const text = (await receiveText(call.exchange, bodyOf(call).bytes(), POLICY_BYTES_MAX)) ?? '';
   const access = await accessOf(call);
-  if (readBucketPolicy(text, call.place.bucket).length > 0) {
+  const grants = readBucketPolicy(text, call.place.bucket);
+  if (tlsStatementsIn(text).length > 0)
+    await requireWebVersion(call, 'policies that require TLS', TLS_STATEMENTS_SINCE);
+  if (grants.length > 0) {
     await call.visitor.require('readAll', call.place);
     if (access.isOn('BlockPublicPolicy')) throw blocked('BlockPublicPolicy');
     await requireWebVersion(call, 'public files');
   }
-  await saveSetting(call, 'policy', text);
+  await saveSetting(call, 'policy', text).finally(() => call.tls.forget(call.place.bucket));
   call.exchange.send(204);
 }
 

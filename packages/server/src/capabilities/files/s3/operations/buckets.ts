@@ -5,6 +5,7 @@ import { ATTRIBUTE } from '../../exchange/attribute-names.ts';
 import { receiveXml } from '../../exchange/xml-reader.ts';
 import { BUCKET_TAGS_MAX } from '../wire/limits.ts';
 import { encodeTags, tagsIn } from '../wire/object-headers.ts';
+import { notImplemented } from '../wire/s3-error.ts';
 import { accessOfNewBucket } from './access-settings.ts';
 import { bodyOf, isoTime, OWNER, type S3Call } from './s3-call.ts';
 
@@ -34,7 +35,9 @@ export async function createBucket(call: S3Call): Promise<void> {
   const { files, place, visitor, exchange } = call;
   // A user without any right does not learn whether the bucket exists, and is told the right to create it.
   await visitor.require('see', place).catch(() => visitor.require('writeAll', place));
-  const tags = (await receiveXml(call.exchange, bodyOf(call).bytes()))?.child('Tags');
+  const document = await receiveXml(call.exchange, bodyOf(call).bytes());
+  if (document?.child('Bucket')?.textOf('Type') === 'Directory') throw notImplemented('directory buckets');
+  const tags = document?.child('Tags');
   // Some clients create the bucket before each upload. That must not stop a user who may write only a part of it.
   if (
     !visitor.may('writeAll', place) &&

@@ -9,6 +9,7 @@ import { type RequestTarget, requestTarget } from '../../../../host/http/request
 import { ATTRIBUTE, HEADER_PREFIX } from '../../exchange/attribute-names.ts';
 import { viewedPlace } from '../../exchange/bucket-view.ts';
 import { despiteRaces, quotedEtag, requireConditions } from '../../exchange/preconditions.ts';
+import { withVersion } from '../rules/policy-actions.ts';
 import { algorithmNamed, checksumAttributes, checksumField, storedChecksum } from '../wire/checksums.ts';
 import { headerAttributes, storageClassAttributes, tagAttributes } from '../wire/object-headers.ts';
 import { S3Error } from '../wire/s3-error.ts';
@@ -81,6 +82,10 @@ export async function renameObject(call: S3Call): Promise<void> {
     );
   await visitor.require(isFolder ? 'readAll' : 'read', source);
   for (const changed of [source, place]) await visitor.require(isFolder ? 'writeAll' : 'write', changed);
+  await call.tls.require(call.exchange, [
+    { action: 'GetObject', place: source, isFolder },
+    { action: 'DeleteObject', place: source, isFolder },
+  ]);
   const move = async (): Promise<void> => {
     const from = await conditionalTarget(call, source, 'x-amz-rename-source-');
     const to = isFolder ? { ...place, ifNoneMatch: ['*'] } : await conditionalTarget(call, place, '');
@@ -101,6 +106,11 @@ export async function findCopySource(call: S3Call): Promise<CopySource> {
   if (lookup.key === '')
     throw new S3Error('InvalidArgument', 'x-amz-copy-source must have the form BUCKET/KEY.');
   await call.visitor.require('read', lookup);
+  const reads = withVersion('GetObject', lookup.versionId !== undefined);
+  await call.tls.require(
+    call.exchange,
+    reads.map((action) => ({ action, place: lookup })),
+  );
   const { file, bucket } = await findObject(call, lookup);
   requireConditions((name) => call.request.headers.get(`x-amz-copy-source-${name}`), file);
   return {

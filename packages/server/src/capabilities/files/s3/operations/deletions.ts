@@ -8,10 +8,14 @@ import { etagsOf } from '../../exchange/preconditions.ts';
 import type { XmlElement } from '../../exchange/xml-element.ts';
 import { refuseXml } from '../../exchange/xml-reader.ts';
 import type { XmlFields } from '../../exchange/xml-writer.ts';
+import { withVersion } from '../rules/policy-actions.ts';
 import { notImplemented, s3ErrorOf } from '../wire/s3-error.ts';
 import { documentOf, type S3Call, writeCondition } from './s3-call.ts';
 
 export async function deleteObject({ files, place, request, exchange }: S3Call): Promise<void> {
+  // MinIO then deletes all versions, and everything below the key.
+  if (request.headers.get('x-minio-force-delete') === 'true')
+    throw notImplemented('the header x-minio-force-delete. Use `synod files purge`');
   const removal = { key: place.key, versionId: request.versionId, ...writeCondition(request) };
   const removed = present(
     (await files.change('remove', { bucket: place.bucket, files: [removal] }))[0],
@@ -34,6 +38,15 @@ export async function deleteObjects(call: S3Call): Promise<void> {
     refuseXml(`it must list 1 to ${REMOVALS_MAX} objects`);
   const isPermitted = ({ key }: FileRemoval): boolean => call.visitor.may('write', { bucket, key });
   const permitted = removals.filter(isPermitted);
+  await call.tls.require(
+    call.exchange,
+    permitted.flatMap(({ key, versionId }) =>
+      withVersion('DeleteObject', versionId !== undefined).map((action) => ({
+        action,
+        place: { bucket, key },
+      })),
+    ),
+  );
   const deleted: XmlFields[] = [];
   const errors: XmlFields[] = removals
     .filter((removal) => !isPermitted(removal))

@@ -56,6 +56,7 @@ async function storeForm(call: S3Call, form: FormBody): Promise<void> {
   const sizes = checkFormPolicy(fields, Date.now());
   const target = placeOfPath(`/${call.place.bucket}/${fields.get('key')}`);
   await call.visitor.require('write', target);
+  await call.tls.require(call.exchange, [{ action: 'PutObject', place: target }]);
   adoptFields(request, fields);
   refuseUnsupportedHeaders(request);
   settleEncryption(call, request);

@@ -1,8 +1,6 @@
 /** All operations of S3 that Synod has: how a request selects one, and the right that it needs. */
 
 import type { FileRight } from '../../access/file-rights.ts';
-import { notImplemented, S3Error } from '../wire/s3-error.ts';
-import type { S3Request } from '../wire/s3-request.ts';
 import * as access from './access-settings.ts';
 import * as settings from './bucket-settings.ts';
 import * as buckets from './buckets.ts';
@@ -111,50 +109,3 @@ export const OPERATIONS = new Map(
     return [route, { name, right, run, readsPast: ROWS_WITH_PAST.includes(row) }];
   }),
 );
-
-const SELECTORS = new Set([
-  ...ROWS.flatMap(([route]) => route.split(' ').slice(2, 3)).filter((word) => word !== 'copy'),
-  ...[
-    'abac',
-    'analytics',
-    'intelligent-tiering',
-    'inventory',
-    'legal-hold',
-    'metadataConfiguration',
-    'metadataTable',
-    'metrics',
-    'restore',
-    'retention',
-    'select',
-    'session',
-    'torrent',
-  ],
-]);
-
-export function operationOf(request: S3Request): S3Operation {
-  const { method, query } = request;
-  if (method !== 'GET' && method !== 'HEAD' && query.has('partNumber') && !query.has('uploadId'))
-    throw new S3Error('InvalidArgument', 'A partNumber needs an uploadId.');
-  const operation = findOperation(request);
-  if (operation !== undefined) return operation;
-  const selectors = selectorsOf(request);
-  if (selectors.length > 0) throw notImplemented(`${method} with ?${selectors.join('&')}`);
-  throw new S3Error('MethodNotAllowed', `S3 has no ${method} for this path.`);
-}
-
-export function findOperation(request: S3Request): S3Operation | undefined {
-  const { method, place, headers } = request;
-  const container = place.bucket === '' ? 'service' : 'bucket';
-  const copy = method === 'PUT' && headers.has('x-amz-copy-source') ? ['copy'] : [];
-  return OPERATIONS.get(
-    [method, place.key === '' ? container : 'object', ...selectorsOf(request), ...copy].join(' '),
-  );
-}
-
-function selectorsOf({ method, query }: S3Request): string[] {
-  const isRead = method === 'GET' || method === 'HEAD';
-  // An unknown `DELETE /bucket?setting` must not delete the bucket, nor an unknown `PUT /key?setting` replace the object.
-  return [...query.keys()].filter(
-    (name) => SELECTORS.has(name) || (!isRead && query.get(name) === '' && !/^(x-|versionId$)/i.test(name)),
-  );
-}

@@ -2,13 +2,14 @@
 
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
 import type { DoorVisitor } from '../../access/admission.ts';
+import { policyActionsOf } from '../rules/policy-actions.ts';
 import { PublicAccess } from '../rules/public-access.ts';
 import { S3Error } from '../wire/s3-error.ts';
 import type { S3Request } from '../wire/s3-request.ts';
 import { PLAIN_BODY } from '../wire/s3-signer.ts';
 import { settleEncryption } from './encryption.ts';
 import { sendObject } from './objects.ts';
-import { findOperation } from './operation-list.ts';
+import { findOperation } from './routing.ts';
 import type { S3Call, S3Parts } from './s3-call.ts';
 
 const LISTINGS = ['ListObjects', 'ListObjectsV2', 'HeadBucket'];
@@ -33,19 +34,24 @@ export async function answerPublicly(parts: S3Parts, request: S3Request): Promis
   const call: S3Call = { ...parts, files, visitor: EVERYBODY, ...PLAIN_BODY, request, exchange, place };
   exchange.operation = operation.name;
   await exchange.firstTurn();
+  const requireTls = (): Promise<void> =>
+    parts.tls.require(exchange, policyActionsOf(operation.name, request));
   if (place.key === '') {
     const isPublic = LISTINGS.includes(operation.name)
       ? access.byAcl('', bucket.attributes) ||
         access.byPolicy('s3:ListBucket', request.parameter('prefix') ?? '')
       : access.byPolicy('s3:GetBucketLocation', '');
-    if (isPublic) await operation.run(call);
-    return isPublic;
+    if (!isPublic) return false;
+    await requireTls();
+    await operation.run(call);
+    return true;
   }
   const isPublic =
     versionId === undefined
       ? access.byAcl(place.key, file?.attributes ?? {}) || access.byPolicy('s3:GetObject', place.key)
       : access.byPolicy('s3:GetObjectVersion', place.key);
   if (!isPublic) return false;
+  await requireTls();
   if (file === undefined)
     throw new FileRefusal(versionId === undefined ? 'noSuchKey' : 'noSuchVersion', versionId ?? place.key);
   // Otherwise anybody could make a link that shows an uploaded text as a page.

@@ -9,10 +9,12 @@ import {
   type StoredFile,
 } from '@synod/coordination/files/model/file-values.ts';
 import { WEB_SINCE } from '@synod/coordination/files/model/limits.ts';
-import { pollUntil } from '@synod/runtime/time/waiting.ts';
+import { FINISH_UPGRADE } from '@synod/coordination/versions/versions-module.ts';
 import type { RemoteCalls } from '../../../../engine/threads/call-channel.ts';
 import type { Passphrases } from '../../../../host/member-config.ts';
+import { untilVersion } from '../../../../host/version-wait.ts';
 import type { DoorAdmission } from '../../access/admission.ts';
+import type { TlsGuard } from '../../access/tls-guard.ts';
 import type { S3MemberCalls } from '../../api/door-api.ts';
 import type { ViewedPlace } from '../../exchange/bucket-view.ts';
 import type { DoorExchange } from '../../exchange/door-exchange.ts';
@@ -29,10 +31,12 @@ import type { S3Signer } from '../wire/s3-signer.ts';
 export interface S3Parts {
   readonly files: FileAccess;
   readonly admission: DoorAdmission;
+  readonly tls: TlsGuard;
   readonly sweeps: LifecycleSweeps;
   readonly member: RemoteCalls<S3MemberCalls>;
   readonly settings: {
     readonly region: string;
+    readonly account: string;
     readonly isEncryptedAtRest?: boolean;
     readonly domains: readonly string[];
     readonly passphrases: Passphrases;
@@ -47,19 +51,15 @@ export interface S3Call extends S3Parts, S3Signer {
 
 export type S3Handler = (call: S3Call) => Promise<void>;
 
-/** A new cluster raises its version a moment after its start. */
-const VERSION_WAIT_MS = 5000;
-
 /** The cluster is one account, which owns all buckets and objects. */
 export const OWNER = { ID: 'synod', DisplayName: 'synod' } as const;
 
 /** Members of an earlier release would store the setting and not follow it. */
-export async function requireWebVersion({ member }: S3Parts, what: string): Promise<void> {
-  const hasRisen = async () => (await member.clusterVersion()) >= WEB_SINCE;
-  if (await pollUntil(hasRisen, { everyMs: 100, timeoutMs: VERSION_WAIT_MS })) return;
+export async function requireWebVersion({ member }: S3Parts, what: string, since = WEB_SINCE): Promise<void> {
+  if (await untilVersion(member, since)) return;
   throw new S3Error(
     'InvalidRequest',
-    `A member runs an earlier release that has no ${what}. Upgrade all members first.`,
+    `A member may still run an earlier release that has no ${what}. First ${FINISH_UPGRADE}.`,
   );
 }
 

@@ -1,9 +1,16 @@
-/** The bucket policies that Synod enforces: those that let everybody read. Every other one is refused. */
+/** The bucket policies that Synod enforces: those that let everybody read, and those that require TLS. Every other one is refused. */
+import {
+  isEverybody,
+  readTlsStatement,
+  TLS_STATEMENT_RULE,
+} from '../../../../services/access-keys/tls-statements.ts';
+import { isLike } from '../../../../services/access-keys/wildcards.ts';
+import { BUCKET_ARN as ARN } from '../../access/tls-guard.ts';
 import { S3Error } from '../wire/s3-error.ts';
+import { KNOWN_ACTIONS } from './policy-actions.ts';
 
 const OBJECT_ACTIONS = ['s3:GetObject', 's3:GetObjectVersion'] as const;
 const ACTIONS = [...OBJECT_ACTIONS, 's3:ListBucket', 's3:GetBucketLocation'] as const;
-const ARN = 'arn:aws:s3:::';
 
 export type PublicAction = (typeof ACTIONS)[number];
 
@@ -30,15 +37,28 @@ export function readBucketPolicy(text: string, bucket: string): PublicGrant[] {
   return [Statement].flat().flatMap((statement, at) => {
     const id = (statement as JsonObject | null)?.['Sid'];
     const name = `Statement ${at + 1}${id ? ` (${JSON.stringify(id)})` : ''}`;
-    return grantsOf(statement, bucket, refusing(name));
+    const isDenial = (statement as JsonObject | null)?.['Effect'] === 'Deny';
+    return (isDenial ? checkDenial : grantsOf)(statement, bucket, refusing(name));
   });
+}
+
+/** `TlsGuard` enforces it. It grants nothing. */
+function checkDenial(statement: unknown, bucket: string, refuse: Refuse): PublicGrant[] {
+  const { actions, resources } =
+    readTlsStatement(statement) ?? refuse(`would not be enforced. ${TLS_STATEMENT_RULE}`);
+  const action = actions.find((one) => !KNOWN_ACTIONS.some((known) => isLike(known, one)));
+  if (action !== undefined) refuse(`has the Action ${action}, which Synod does not have. Use s3:*`);
+  const isOwn = (resource: string): boolean => isLike(ARN + bucket, resource.split('/', 1)[0] ?? '');
+  const foreign = resources.find((one) => !isOwn(one));
+  if (foreign !== undefined) refuse(`has the Resource ${foreign}, which is not ${ARN}${bucket} or below it`);
+  return [];
 }
 
 function grantsOf(statement: unknown, bucket: string, refuse: Refuse): PublicGrant[] {
   const names = ['Sid', 'Effect', 'Principal', 'Action', 'Resource', 'Condition'];
   const { Effect, Principal, Action, Resource, Condition = {} } = objectOf(statement, names, refuse);
-  if (Effect !== 'Allow') refuse('would not be enforced: its Effect must be Allow');
-  if (!['"*"', '{"AWS":"*"}', '{"AWS":["*"]}'].includes(JSON.stringify(Principal)))
+  if (Effect !== 'Allow') refuse('would not be enforced: its Effect must be Allow or Deny');
+  if (!isEverybody(Principal))
     refuse(
       'would not be enforced: its Principal must be "*". Give users their rights with `synod role grant-permission`',
     );
@@ -72,19 +92,6 @@ function prefixConditions(condition: unknown, refuse: Refuse): ((prefix: string)
         values.some((value) => (operator === 'StringLike' ? isLike(prefix, value) : prefix === value));
     },
   );
-}
-
-/** `*` stands for any text, and `?` for one character. A regular expression could take exponential time. */
-function isLike(text: string, pattern: string): boolean {
-  const [signs, wanted] = [[...text], [...pattern]];
-  let next = 0;
-  let star: { readonly next: number; at: number } | undefined;
-  for (let at = 0; at < signs.length; )
-    if (wanted[next] === '*') star = { next: ++next, at };
-    else if (wanted[next] === '?' || wanted[next] === signs[at]) [at, next] = [at + 1, next + 1];
-    else if (star === undefined) return false;
-    else [at, next] = [++star.at, star.next];
-  return wanted.slice(next).every((sign) => sign === '*');
 }
 
 function objectOf(value: unknown, names: readonly string[], refuse: Refuse): JsonObject {

@@ -22,3 +22,6 @@ export const POLICY_BYTES_MAX = 20 * 1024;
 export const FORM_FIELDS_BYTES_MAX = 20 * 1024;
 /** All of a form that is not its file. Parts after the file are ignored. */
 export const FORM_REST_BYTES_MAX = 1024 * 1024;
+
+/** Of a request for STS. Amazon's largest one has an assertion of 100,000 characters. */
+export const STS_FORM_BYTES_MAX = 128 * 1024;

@@ -38,7 +38,13 @@ const STORAGE_CLASSES = [
 ];
 const CANNED_ACLS = ['private', 'public-read', 'bucket-owner-full-control', 'bucket-owner-read'];
 const UNSUPPORTED_HEADER =
-  /^x-amz-((copy-source-)?server-side-encryption-(?!bucket-key-enabled)|object-lock-|write-offset-bytes|if-match-)/;
+  /^x-amz-((copy-source-)?server-side-encryption-(?!bucket-key-enabled)|object-lock-|write-offset-bytes|(object-)?if-)/;
+/** With the value `true`. MinIO unpacks an archive for the last two. */
+const UNSUPPORTED_SWITCHES = [
+  'x-amz-bucket-object-lock-enabled',
+  'x-amz-meta-snowball-auto-extract',
+  'x-minio-extract',
+];
 
 export function headerAttributes(request: S3Request): FileAttributes {
   const stored = new Map(
@@ -117,7 +123,7 @@ export function refuseUnsupportedHeaders({ headers }: S3Request): void {
     if (value === '') continue;
     if (
       UNSUPPORTED_HEADER.test(name) ||
-      (name === 'x-amz-bucket-object-lock-enabled' && value.toLowerCase() === 'true')
+      (UNSUPPORTED_SWITCHES.includes(name) && value.toLowerCase() === 'true')
     )
       throw notImplemented(`the header ${name}`);
     if (name.startsWith('x-amz-grant-') || (name === 'x-amz-acl' && !CANNED_ACLS.includes(value)))

@@ -102,6 +102,23 @@ export class S3Signers {
     return { visitor, payload, chunkSignatures: new ChunkSignatures(key, signature) };
   }
 
+  /** The user who signed a request for STS. Empty if the cluster checks no signatures. */
+  async findOfSts(request: S3Request, payloadHash: string): Promise<string> {
+    const { method, url: target, request: message } = request.exchange;
+    const signed = { method, target, headers: message.headersDistinct, payloadHash };
+    const id = readSignature(signed)?.keyId;
+    const visitor = await this.admission.admit(
+      message,
+      id === undefined ? { kind: 'none' } : { kind: 'accessKey', id },
+    );
+    if (visitor?.user === '') return '';
+    if (id === undefined) throw errorOfUnsigned(request);
+    if (visitor?.accessKey === undefined) throw unknownKey(id);
+    const outcome = this.newCheck(visitor.accessKey, 'sts').signer(signed, Date.now());
+    if ('code' in outcome) throw new S3Error(CODES[outcome.code], outcome.message);
+    return visitor.user;
+  }
+
   /** @param fields of a form, by their names in lower case */
   async findOfForm(
     request: S3Request,
@@ -172,16 +189,14 @@ export class S3Signers {
   }
 
   private checkOf(key: AccessKey): SignatureCheck {
-    const check =
-      this.checks.get(key) ??
-      new SignatureCheck({
-        keys: { byId: new Map([[key.id, key]]) },
-        passphrases: this.passphrases,
-        service: 's3',
-        decisiveHeaders: [],
-      });
+    const check = this.checks.get(key) ?? this.newCheck(key, 's3');
     this.checks.set(key, check);
     return check;
+  }
+
+  private newCheck(key: AccessKey, service: string): SignatureCheck {
+    const keys = { byId: new Map([[key.id, key]]) };
+    return new SignatureCheck({ keys, passphrases: this.passphrases, service, decisiveHeaders: [] });
   }
 }
 
