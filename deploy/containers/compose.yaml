@@ -14,7 +14,7 @@ x-member: &member
   restart: unless-stopped
   # For PostgreSQL's parallel queries.
   shm_size: 256m
-  stop_grace_period: 30s
+  stop_grace_period: 60s
   read_only: true
   tmpfs: [/tmp]
   cap_drop: [ALL]

@@ -1,7 +1,7 @@
-/** Notification of systemd, and a terminal with stopped output. Python creates both, because Node cannot. */
+/** The unit, notification of systemd, and a terminal with stopped output. Python creates the last two, because Node cannot. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -60,6 +60,31 @@ for (const kind of ['a path', 'an abstract name'])
     await served.stop();
     assert.equal(await next(), 'STOPPING=1');
   });
+
+test('systemd accepts the unit of `synod service install` without a warning', {
+  skip: target.name === 'etcd',
+}, (context) => {
+  const directory = mkdtempSync(join(tmpdir(), 'synod unit%-'));
+  context.after(() => rmSync(directory, { recursive: true, force: true }));
+  const units = mkdtempSync(join(tmpdir(), 'synod-units-'));
+  context.after(() => rmSync(units, { recursive: true, force: true }));
+  const environment = { PATH: '/opt/pg 17/bin', NODE_OPTIONS: '--title="100% ü"' };
+  const start = {
+    version: 1,
+    command: 'join',
+    flags: ['--wal-dir=w a l'],
+    workingDirectory: directory,
+    environment,
+  };
+  writeFileSync(join(directory, 'last-start.json'), JSON.stringify(start));
+  const [node, ...words] = [...SYNOD, 'service', 'install', '--data-dir', directory, '--unit-dir', units];
+  assert.equal(spawnSync(node!, words).status, 0);
+  const { status, stderr } = spawnSync('systemd-analyze', ['verify', join(units, 'synod.service')], {
+    encoding: 'utf8',
+  });
+  assert.equal(status, 0, stderr);
+  assert.doesNotMatch(stderr, /synod\.service/);
+});
 
 test('a terminal with stopped output does not block a member', async (context) => {
   if (target.name === 'etcd') {
