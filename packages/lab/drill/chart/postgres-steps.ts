@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { eventually, until } from '@synod/network/test/until.ts';
+import { until } from '@synod/network/test/until.ts';
 import { OLD_MAJOR_TAG } from './image.ts';
 import { nameOf, PATIENCE, type Release } from './release.ts';
 import type { RunningPod } from './running-pod.ts';
@@ -16,21 +16,13 @@ const STALE_COLLATION = /lacks version .*en-x-icu/;
 export async function leaveNpmBuild(release: Release): Promise<void> {
   await sql(release, WORDS);
   await withoutRebuild(release, () => release.roll({ image: { tag: 'next' } }));
-  const health = () => release.exec(release.pods[0]!, 'synod health');
-  await eventually(
-    'health warns of ICU',
-    async () => assert.match(await health(), STALE_COLLATION),
-    PATIENCE,
-  );
+  const warns = async () => STALE_COLLATION.test(await release.exec(release.pods[0]!, 'synod health --wait'));
+  await until('health warns of ICU', warns, PATIENCE);
   await sql(release, 'reindex database');
   await sql(release, 'alter collation "en-x-icu" refresh version');
-  await eventually(
-    'the warning ends',
-    async () => assert.doesNotMatch(await health(), STALE_COLLATION),
-    PATIENCE,
-  );
-  await sql(release, "create collation german (locale = 'de_DE.utf8')");
-  await sql(release, 'create table texts (body text compression lz4 collate german)');
+  await until('the warning ends', async () => !(await warns()), PATIENCE);
+  await sql(release, "select pg_import_system_collations('pg_catalog')");
+  await sql(release, 'create table texts (body text compression lz4 collate "de_DE.utf8")');
 }
 
 /** By Kubernetes' default policy, each mount opens all files to the pod's group. */
