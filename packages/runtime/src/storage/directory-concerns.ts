@@ -31,7 +31,8 @@ export function directoryConcerns(name: string, directory: string): string[] {
 
 /** This is etcd's text, which its users know. */
 function permissionConcern(directory: string, mode: number): string | undefined {
-  if ((mode & 0o077) === 0) return undefined;
+  // Kubernetes opens a volume to the pod's own group, with the setgid bit, and would do so again after a chmod.
+  if ((mode & 0o077) === 0 || (mode & 0o7777) === 0o2770) return undefined;
   return `check file permission: directory "${directory}" exist, but the permission is "${permissionText(mode)}". The recommended permission is "drwx------" to prevent possible unprivileged access to the data: chmod 700 ${directory}`;
 }
 

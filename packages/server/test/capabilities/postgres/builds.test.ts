@@ -1,12 +1,14 @@
 /** Which build of PostgreSQL a member takes, and what it says about builds that differ. The builds here are scripts. */
 import assert from 'node:assert/strict';
-import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { directoryConcerns } from '@synod/runtime/storage/directory-concerns.ts';
 import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import { buildFindings, PLATFORM } from '../../../src/capabilities/postgres/server/builds.ts';
 import { findPrograms } from '../../../src/capabilities/postgres/server/programs.ts';
 import { ServerDirectory } from '../../../src/capabilities/postgres/server/server-directory.ts';
+import { binDirectoryOfCommand } from '../../../src/capabilities/postgres/settings/settings.ts';
 
 const ANY = { binDirectory: undefined, systemUser: undefined };
 const LZ4 = 'LZ4_compress_default';
@@ -78,4 +80,25 @@ test('health fails if a member cannot read what the primary may write, and warns
   assert.match(found('a')[0]!, /degraded.*b lacks lz4, and may not read what a writes/);
   assert.match(found('a')[1]!, /warning.*c lacks what other members have: vector/);
   assert.match(found('b')[0]!, /warning.*b lacks what other members have: lz4/);
+});
+
+test('a command takes the programs of ETCD_POSTGRES_BIN, unless its flag names others', () => {
+  const variables = { ETCD_POSTGRES_BIN: '/new/bin:/old/bin' };
+  for (const none of ['', undefined])
+    assert.equal(binDirectoryOfCommand(none, variables), '/new/bin:/old/bin');
+  assert.equal(binDirectoryOfCommand('/own/bin', variables), '/own/bin');
+  assert.equal(binDirectoryOfCommand('', {}), undefined);
+});
+
+test('the modes that Kubernetes gives a volume cause no warning, and PostgreSQL gets its own back', (context) => {
+  const directory = new ServerDirectory(scratchDirectory(context));
+  const paths = [directory.data, join(directory.path, 'run')];
+  for (const path of paths) {
+    mkdirSync(path);
+    chmodSync(path, 0o2770);
+  }
+  assert.doesNotMatch(directoryConcerns('data', directory.data).join(), /permission/);
+  directory.open(directory.programs);
+  directory.close();
+  for (const path of paths) assert.equal(statSync(path).mode & 0o777, 0o700);
 });
