@@ -39,7 +39,6 @@ test("an operation that Amazon adds later is refused, and so are MinIO's", () =>
     'PUT /bucket/key?future=2',
     'DELETE /bucket?future=2',
     'PUT /bucket/key?tagging&future',
-    'GET /bucket?events=s3:ObjectCreated:*&prefix=&ping=10',
     'GET /bucket?replication-metrics=2',
     'GET /bucket/key?lambdaArn=a',
   ])

@@ -396,6 +396,7 @@ test("the health routes need no signature, and MinIO's paths hide no object", as
     ['GET /minio/health/cluster/read', 200],
     ['GET /minio/health/cluster?maintenance=true', 412],
     ['GET /minio/v2/metrics/cluster', 501],
+    ['GET /site?events=b&events=a', '501 NotImplemented'],
     ['GET /_health', DENIED, { host: 'site.localhost' }],
   ]);
   assert.equal(JSON.parse((await root.send('GET /minio/admin/v3/info')).text).Code, 'NotImplemented');

@@ -30,7 +30,12 @@ export async function answerOtherService(
   request: S3Request,
   signers: S3Signers,
 ): Promise<boolean> {
-  const { headers, place } = request;
+  const { headers, place, query } = request;
+  // mc does not sort the values of this parameter for its signature.
+  if (place.key === '' && query.has('events'))
+    throw notImplemented(
+      "MinIO's listening for events. Send them to a queue, with `mc event add --event put,delete`",
+    );
   if (headers.has('x-amz-account-id') && place.bucket === 'v20180820') throw notImplemented('S3 Control');
   if (headers.has('x-amz-request-route')) throw notImplemented('S3 Object Lambda');
   if (headers.get('authorization')?.includes('/s3express/aws4_request'))

@@ -15,7 +15,7 @@ const SELECTORS = new Set([
     metadataTable metrics restore retention select session torrent`.split(/\s+/),
 ]);
 /** MinIO's. They have values, and a link to an object may use the same words for something else. */
-const MINIO_SELECTORS = /^(events|lambdaArn|replication-[\w-]+)$/;
+const MINIO_SELECTORS = /^(lambdaArn|replication-[\w-]+)$/;
 /** The parameters of the operations that Synod has, and of links. */
 const ARGUMENTS =
   /^(x-.*|response-.*|versionId|partNumber|prefix|delimiter|encoding-type|fetch-owner|start-after|continuation-token|bucket-region|max-(keys|uploads|parts|buckets)|((key|version-id|upload-id|part-number)-)?marker|AWSAccessKeyId|Signature|Expires)$/i;
