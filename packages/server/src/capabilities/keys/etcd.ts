@@ -82,6 +82,8 @@ export class Etcd implements RunningCapability {
         requestBytesMax: config.requestBytesMax,
         metrics: host.metricsPage,
         jsonGateway: config.jsonGateway,
+        // etcd's gateway ignores certificates. A proxy that was set up for etcd may show root's for all its clients.
+        commonNameIsUser: config.isManaged === true,
         methods: this.methods,
         admission: host.admission,
         observer: this.observer,

@@ -21,6 +21,8 @@ export interface RouteOptions {
   readonly metrics: Pick<MetricsPage, 'send'>;
   /** Whether the JSON gateway is served, under `/v3/`. */
   readonly jsonGateway: boolean;
+  /** Whether a client's certificate signs in at the gateway. */
+  readonly commonNameIsUser?: boolean;
   /** The calls of the gateway, which are gRPC's too. */
   readonly methods: RpcTable;
   readonly admission: Admission;

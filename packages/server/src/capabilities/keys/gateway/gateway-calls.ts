@@ -17,6 +17,8 @@ import { JsonInParts, jsonPieces, protobufToJson } from './protobuf-to-json.ts';
 export interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
+  /** The user that the client's certificate names, if certificates sign in here. */
+  readonly commonName: string | undefined;
   /** The type of the call's response messages. */
   readonly answer: MessageType;
   /** For messages that take long to translate. */
@@ -43,6 +45,10 @@ abstract class GatewayCall {
 
   get peerAddress(): string | undefined {
     return this.exchange.request.socket.remoteAddress;
+  }
+
+  get peerCommonName(): string | undefined {
+    return this.exchange.commonName;
   }
 
   atEnd(listener: EndListener): void {

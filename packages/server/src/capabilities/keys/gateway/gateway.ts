@@ -11,6 +11,7 @@ import { MESSAGE_OVERHEAD_BYTES } from '@synod/network/grpc/limits.ts';
 import { STATUS, type StatusCode } from '@synod/network/grpc/status.ts';
 import type { Admission } from '../../../base/admission/admission.ts';
 import type { RequestKind } from '../../../base/admission/lanes.ts';
+import { certificateUserUnlessPage } from '../../../host/http/certificate-user.ts';
 import { type BodyProblem, receiveWholeBody } from '../../../host/http/whole-body.ts';
 import type { RpcMethod, RpcTable } from '../calls/rpc.ts';
 import {
@@ -50,6 +51,7 @@ export interface GatewayOptions {
   readonly requestBytesMax: number;
   readonly observer?: GatewayObserver | undefined;
   readonly admission: Admission;
+  readonly commonNameIsUser?: boolean;
 }
 
 /** The call itself counts as gRPC's do. */
@@ -68,8 +70,10 @@ export class JsonGateway {
   private readonly bodyBytesMax: number;
   private readonly observer: GatewayObserver | undefined;
   private readonly admission: Admission;
+  private readonly commonNameIsUser: boolean;
 
-  constructor({ methods, requestBytesMax, observer, admission }: GatewayOptions) {
+  constructor({ methods, requestBytesMax, observer, admission, commonNameIsUser = false }: GatewayOptions) {
+    this.commonNameIsUser = commonNameIsUser;
     this.admission = admission;
     this.messageBytesMax = requestBytesMax + MESSAGE_OVERHEAD_BYTES;
     this.bodyBytesMax = Math.ceil(this.messageBytesMax * BODY_OVERHEAD_FACTOR) + BODY_OVERHEAD_BYTES;
@@ -110,6 +114,7 @@ export class JsonGateway {
     const exchange: Exchange = {
       request,
       response,
+      commonName: this.commonNameIsUser ? certificateUserUnlessPage(request) : undefined,
       answer: route.call.response,
       work: this.admission.overHttp(TRANSLATION, response),
       tally: observed,
