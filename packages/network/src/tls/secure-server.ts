@@ -5,12 +5,13 @@
 import assert from 'node:assert';
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { constants } from 'node:crypto';
-import type { Server, Socket } from 'node:net';
+import { createServer as createPlainServer, type Server, type Socket } from 'node:net';
 import { createServer, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { type Dns, SYSTEM_DNS } from '../dns/dns.ts';
 import { pace, whileAccepting, writeInPieces } from '../sockets/crowds.ts';
 import { CertificateFiles } from './certificate-files.ts';
 import { commonNameOf, isAllowed } from './certificate-names.ts';
+import { CertificateChoice } from './further-certificates.ts';
 import {
   certificateFailure,
   DISTRUSTED,
@@ -31,6 +32,7 @@ import {
   RECORD_BYTES,
 } from './limits.ts';
 import { CertificateFailure } from './pem-file.ts';
+import { serverNameIn } from './server-name.ts';
 import type { TlsConfig, TrustNotice } from './tls-config.ts';
 
 /** type u8 · version u16 · length u16 */
@@ -72,6 +74,8 @@ interface Handshake {
 export function createSecureServer(options: SecureServerOptions): SecureServer {
   const { config, onRefused } = options;
   const files = new CertificateFiles(config.own, config);
+  // Unusable files fail the start.
+  files.options();
   /** The raw sockets of connections that were not handed over yet. */
   const pending = new Set<Socket>();
   const places = new HandshakePlaces((address) => onRefused(address, TOO_MANY));
@@ -79,17 +83,9 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
   const limitWrites = writeLimiter();
   /** Node does not tell which raw socket a TLS socket uses. Its events run in the async context of the raw socket. */
   const below = new AsyncLocalStorage<{ handshake: Handshake | undefined }>();
-  const { server, renewContext } = renewableServer(options, files);
-  // Node's own listener starts the handshake, after we have refreshed the certificate.
-  const handshakes = server.listeners('connection');
-  server.removeAllListeners('connection');
-  server.on('connection', (socket: Socket) => {
-    const failure = renewContext();
-    if (failure !== undefined) {
-      onRefused('listener', { kind: 'files', reason: failure });
-      socket.destroy();
-      return;
-    }
+  const server = createPlainServer({ noDelay: true }, (socket) => {
+    const usual = readFiles();
+    if (usual === undefined) return void socket.destroy();
     const { notice } = files;
     pending.add(socket);
     socket.once('close', () => pending.delete(socket));
@@ -101,21 +97,23 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
       places.take(socket, (freePlace) =>
         inTurn(socket, () => {
           if (socket.destroyed) return;
-          for (const begin of handshakes)
-            below.run({ handshake: { raw: socket, freePlace, notice } }, () => begin.call(server, socket));
+          const secure = serverFor(usual, hello);
+          below.run({ handshake: { raw: socket, freePlace, notice } }, () =>
+            secure.emit('connection', socket),
+          );
         }),
       );
     });
   });
-  server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
-    // Node returns null if nothing was wrong, although its types exclude that.
-    const code = (socket.authorizationError ?? undefined) as unknown as string | undefined;
-    const { kind, reason } = handshakeFailure(error, code);
-    const remedy = kind === NO_CERTIFICATE ? config.missingCertificateRemedy : undefined;
-    onRefused(socket.remoteAddress ?? 'unknown', { kind, reason: remedy ? `${reason}. ${remedy}` : reason });
-    // Node only reports a handshake that has timed out.
-    socket.destroy();
-  });
+  const readFiles = (): SecureContextOptions | undefined => {
+    try {
+      return files.options();
+    } catch (error) {
+      if (!(error instanceof CertificateFailure)) throw error;
+      onRefused('listener', { kind: 'files', reason: error.message });
+      return undefined;
+    }
+  };
   const refuse = (socket: TLSSocket, failure: HandshakeFailure): void => {
     onRefused(socket.remoteAddress ?? 'unknown', failure);
     socket.on('error', () => {}).destroy();
@@ -132,7 +130,7 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
     const certificate = config.commonNameIsUser ? socket.getPeerX509Certificate() : undefined;
     options.onSocket(socket, certificate === undefined ? undefined : commonNameOf(certificate), raw);
   };
-  server.on('secureConnection', (socket) => {
+  const onSecure = (socket: TLSSocket): void => {
     const refusal = config.requiresCertificate ? refusalOf(socket, config, files) : undefined;
     if (refusal !== undefined) refuse(socket, refusal);
     else if (!files.admits(socket, socket.getPeerX509Certificate(), below.getStore()?.handshake?.notice))
@@ -144,7 +142,10 @@ export function createSecureServer(options: SecureServerOptions): SecureServer {
         if (reason === undefined) handOver(socket);
         else refuse(socket, { kind: 'address', reason });
       });
-  });
+  };
+  const serverFor = serversByName(config, (context) =>
+    tlsServer(options, context).on('secureConnection', onSecure),
+  );
   return {
     server,
     abandonHandshakes: () => {
@@ -165,12 +166,38 @@ function writeLimiter(): (socket: TLSSocket) => void {
   };
 }
 
-/** `renewContext` reads the files again, and returns why they are unusable. */
-function renewableServer({ config, protocols: own }: SecureServerOptions, files: CertificateFiles) {
-  let inForce = files.options();
+/**
+ * Keeps a server for each certificate. With `SNICallback`, Node 22 shows the usual certificate anyway if the client prefers its
+ * kind of key.
+ */
+function serversByName(
+  { further }: TlsConfig,
+  create: (context: SecureContextOptions) => Server,
+): (usual: SecureContextOptions, hello: Buffer) => Server {
+  const serverOf = remembering(create);
+  if (further === undefined) return serverOf;
+  const choiceOf = remembering((usual) => new CertificateChoice(further, usual));
+  return (usual, hello) => {
+    const name = serverNameIn(hello);
+    return serverOf(name === undefined ? usual : choiceOf(usual).optionsFor(name));
+  };
+}
+
+function remembering<Made>(
+  make: (context: SecureContextOptions) => Made,
+): (context: SecureContextOptions) => Made {
+  const made = new WeakMap<SecureContextOptions, Made>();
+  return (context) => made.get(context) ?? made.set(context, make(context)).get(context)!;
+}
+
+function tlsServer(
+  { config, protocols: own, onRefused }: SecureServerOptions,
+  context: SecureContextOptions,
+) {
   const server = createServer({
-    ...withoutRenegotiation(inForce),
-    noDelay: true,
+    ...context,
+    // In a second handshake of TLS 1.2, a client could replace its checked certificate with any other.
+    secureOptions: (context.secureOptions ?? 0) | constants.SSL_OP_NO_RENEGOTIATION,
     handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
     requestCert: config.requiresCertificate,
     rejectUnauthorized: config.requiresCertificate && config.admitsWithoutCertificate !== true,
@@ -181,23 +208,15 @@ function renewableServer({ config, protocols: own }: SecureServerOptions, files:
         }
       : {}),
   });
-  const renewContext = (): string | undefined => {
-    try {
-      const current = files.options();
-      if (current !== inForce) server.setSecureContext(withoutRenegotiation(current));
-      inForce = current;
-      return undefined;
-    } catch (error) {
-      if (error instanceof CertificateFailure) return error.message;
-      throw error;
-    }
-  };
-  return { server, renewContext };
-}
-
-/** In a second handshake of TLS 1.2, a client could replace its checked certificate with any other. */
-function withoutRenegotiation(options: SecureContextOptions): SecureContextOptions {
-  return { ...options, secureOptions: (options.secureOptions ?? 0) | constants.SSL_OP_NO_RENEGOTIATION };
+  return server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
+    // Node returns null if nothing was wrong, although its types exclude that.
+    const code = (socket.authorizationError ?? undefined) as unknown as string | undefined;
+    const { kind, reason } = handshakeFailure(error, code);
+    const remedy = kind === NO_CERTIFICATE ? config.missingCertificateRemedy : undefined;
+    onRefused(socket.remoteAddress ?? 'unknown', { kind, reason: remedy ? `${reason}. ${remedy}` : reason });
+    // Node only reports a handshake that has timed out.
+    socket.destroy();
+  });
 }
 
 /** Why a client is refused after its handshake; undefined: it is not. */

@@ -32,8 +32,19 @@ export interface TrustNotice {
   readonly commonNames: readonly string[];
 }
 
+/** Which certificate serves a name that both `own` and a further certificate have. */
+export type SharedNames = 'own' | 'further' | 'furtherUnlessWildcard';
+
+/** A port shows these to clients that ask for one of their names. */
+export interface FurtherCertificates {
+  /** PEM, each with a chain and its key. A missing file is skipped. */
+  readonly files: readonly string[];
+  readonly sharedNames: SharedNames;
+}
+
 export interface TlsConfig {
   readonly own: CertificatePaths;
+  readonly further?: FurtherCertificates;
   /** The certificate for outgoing connections; undefined: the same. */
   readonly outgoing?: CertificatePaths;
   /** If set, missing files of `own` are created at the start, and peers' certificates are not verified. */

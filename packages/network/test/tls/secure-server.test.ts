@@ -3,10 +3,12 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { type AddressInfo, connect as connectPlain, Socket } from 'node:net';
+import { Duplex } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
-import { type ConnectionOptions, connect, createSecureContext, TLSSocket } from 'node:tls';
+import { type ConnectionOptions, connect, createSecureContext, Server, TLSSocket } from 'node:tls';
 import type { Dns } from '../../src/dns/dns.ts';
+import { chooseFor } from '../../src/tls/further-certificates.ts';
 import {
   HANDSHAKE_TIMEOUT_MS,
   HANDSHAKES_MAX,
@@ -15,7 +17,8 @@ import {
 } from '../../src/tls/limits.ts';
 import { SecureDialer } from '../../src/tls/secure-dialer.ts';
 import { createSecureServer } from '../../src/tls/secure-server.ts';
-import type { TlsConfig } from '../../src/tls/tls-config.ts';
+import { serverNameIn } from '../../src/tls/server-name.ts';
+import type { SharedNames, TlsConfig } from '../../src/tls/tls-config.ts';
 import { KnownDns } from '../dns/known-dns.ts';
 import { RecordedEvents } from '../recorded-events.ts';
 import { CertificateFolder, type Issued, TestAuthority } from './test-authority.ts';
@@ -344,6 +347,77 @@ test('T11 silent connections of one address make way for a newcomer', LIMIT, asy
   assert.equal((await ask(authority.issue())).text, 'welcome member');
 });
 
+test(
+  'T18 a client gets the certificate of the name that it asks for, under the same rules',
+  LIMIT,
+  async (t) => {
+    const [owner, files] = [new TestAuthority('owner'), new CertificateFolder(t)];
+    const write = (name: string, ...hosts: string[]): string => {
+      const { certificate, key } = owner.issue({ commonName: name, hosts });
+      return files.write(name, certificate + key);
+    };
+    const further = [write('wildcard', '*.a.test'), '/missing', write('exact', 'b.a.test', 'localhost')];
+    const { authority, port, ask } = await world(t, { further: { files: further, sharedNames: 'own' } });
+    const shownFor = async (servername: string) => {
+      const socket = connect({ host: '127.0.0.1', port, servername, rejectUnauthorized: false }).on(
+        'error',
+        () => {},
+      );
+      await once(socket, 'secureConnect');
+      const { subject } = socket.getPeerCertificate();
+      socket.destroy();
+      return subject.CN;
+    };
+    const names = ['c.a.test', 'B.a.test.', 'a.test', 'localhost', '', 'a b.a.test'];
+    assert.deepEqual(await Promise.all(names.map(shownFor)), [
+      'wildcard',
+      'exact',
+      'member',
+      'member',
+      'member',
+      'member',
+    ]);
+    write('exact', 'a.test');
+    assert.deepEqual([await shownFor('a.test'), await shownFor('b.a.test')], ['exact', 'wildcard']);
+
+    const named = { servername: 'a.test', ca: owner.certificate };
+    assert.equal((await ask(authority.issue(), named)).text, 'welcome member');
+    assert.equal((await ask(owner.issue(), named)).text, '');
+  },
+);
+
+test('T18 a name that both certificates have goes by the rule of the port', () => {
+  const certificateOf = (...hosts: string[]) =>
+    new X509Certificate(new TestAuthority().issue({ hosts }).certificate);
+  const further = [{ certificate: certificateOf('*.a.test', 's3.a.test') }];
+  const usual = certificateOf('m1.a.test', 's3.a.test');
+  const takenBy = (rule: SharedNames) =>
+    ['m1', 's3', 'other'].filter((host) => chooseFor(`${host}.a.test`, further, usual, rule));
+  assert.deepEqual(takenBy('own'), ['other']);
+  assert.deepEqual(takenBy('furtherUnlessWildcard'), ['s3', 'other']);
+  assert.deepEqual(takenBy('further'), ['m1', 's3', 'other']);
+});
+
+test('T18 no part of a hello and no damage to it makes the search for the name throw', async () => {
+  const { promise, resolve } = Promise.withResolvers<Buffer>();
+  connect({ servername: 'a.test', socket: new Duplex({ read() {}, write: resolve }) });
+  const hello = await promise;
+  assert.equal(serverNameIn(hello), 'a.test');
+  for (let at = 0; at < hello.length; at++) {
+    serverNameIn(hello.subarray(0, at));
+    for (const byte of [0, 255]) serverNameIn(Buffer.from(hello).fill(byte, at, at + 1));
+  }
+});
+
+/** A port creates a server when it first shows a certificate. */
+function listenToTlsServers<Value>(t: TestContext, event: string, listener: (value: Value) => void): void {
+  const { emit } = Server.prototype;
+  t.mock.method(Server.prototype, 'emit', function (this: Server, ...words: Parameters<typeof emit>) {
+    if (!this.listeners(event).includes(listener)) this.on(event, listener);
+    return emit.apply(this, words);
+  });
+}
+
 test('T11 more hellos than there are places are all answered, a few in each turn', LIMIT, async (t) => {
   const { authority, port, server, refused } = await world(t, { requiresCertificate: false });
   const count = HANDSHAKES_MAX + 20;
@@ -353,7 +427,7 @@ test('T11 more hellos than there are places are all answered, a few in each turn
   await accepted.until(() => accepted.all.length === count);
   // In TLS 1.3 the server makes this key when it answers a hello.
   let [inTurn, mostInTurn] = [0, 0];
-  server.on('keylog', (line) => {
+  listenToTlsServers(t, 'keylog', (line: Buffer) => {
     if (!line.includes('SERVER_HANDSHAKE_TRAFFIC_SECRET')) return;
     if (inTurn++ === 0) setImmediate(() => (inTurn = 0));
     mostInTurn = Math.max(mostInTurn, inTurn);
@@ -366,10 +440,10 @@ test('T11 more hellos than there are places are all answered, a few in each turn
 });
 
 test('large writes reach TLS in pieces, whole and in order', LIMIT, async (t) => {
-  const { authority, ask, server } = await world(t, {}, { keeps: true });
+  const { authority, ask } = await world(t, {}, { keeps: true });
   const { mock } = t.mock.method(TLSSocket.prototype as Required<TLSSocket>, '_writev');
   const [long, short] = ['0123456'.repeat(PIECE_BYTES_MAX / 2), 'short'];
-  server.on('secureConnection', (socket: TLSSocket) => {
+  listenToTlsServers(t, 'secureConnection', (socket: TLSSocket) => {
     socket.write(short);
     socket.write(Buffer.from(long).toString('hex'), 'hex');
     socket.write(short, () => socket.end(Buffer.from(long)));
