@@ -12,7 +12,6 @@ const LOOPBACK_ONLY = [
   '--disable-sync',
   '--no-pings',
   '--no-proxy-server',
-  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost',
 ];
 
 /** Returns the browser's path. `SYNOD_CHROMIUM` names another program. */
@@ -22,10 +21,19 @@ export function installChromium(): string {
   return chosen ?? DEBIAN_CHROMIUM;
 }
 
-export async function launchChromium(): Promise<Browser> {
+/** @param home has the browser's CAs in `.pki/nssdb`. With it, names below `.test` lead to the machine's /etc/hosts. */
+export async function launchChromium(home?: string): Promise<Browser> {
   // Playwright is large, and the list of suites imports this file.
   const { chromium } = await import('playwright-core');
-  return chromium.launch({ executablePath: installChromium(), args: LOOPBACK_ONLY });
+  const hosts = ['127.0.0.1', 'localhost', ...(home === undefined ? [] : ['*.test'])];
+  return chromium.launch({
+    executablePath: installChromium(),
+    args: [
+      ...LOOPBACK_ONLY,
+      `--host-resolver-rules=MAP * ~NOTFOUND, ${hosts.map((host) => `EXCLUDE ${host}`).join(', ')}`,
+    ],
+    ...(home !== undefined && { env: { HOME: home } }),
+  });
 }
 
 /** A list that grows by the page's uncaught errors, violations of its content security policy, and requests to other machines. */

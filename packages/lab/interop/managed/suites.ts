@@ -1,6 +1,7 @@
 /** What the suites of managed clusters need. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { installChromium } from '../../harness/chromium.ts';
 import { buildEtcdPrograms } from '../../harness/etcd-releases.ts';
 import {
   buildGoProgram,
@@ -20,6 +21,7 @@ import type { SuiteFolder } from '../suite-list.ts';
 
 export const CONSUL_PROGRAMS = join(CACHE, 'consul/bin');
 export const DRIVERS = join(CACHE, 'drivers');
+export const S3_PROGRAMS = join(CACHE, 's3-programs/bin');
 export const SYSTEMD_PARSER =
   '/usr/lib/systemd/user-environment-generators/30-systemd-environment-d-generator';
 
@@ -28,6 +30,7 @@ export const SUITES: SuiteFolder = {
   suites: {
     readme: { isLong: true, install: installCommands },
     drivers: { isLong: true, install: installDrivers },
+    trust: { isLong: true, install: installS3Programs },
   },
   install() {
     installDebianPackages([
@@ -44,6 +47,16 @@ export const SUITES: SuiteFolder = {
 function installCommands(): void {
   buildEtcdPrograms('etcdctl');
   installFromConda(join(CONSUL_PROGRAMS, 'consul'), ['consul=1.7.3']);
+}
+
+function installS3Programs(): void {
+  installChromium();
+  installDebianPackages([
+    [isOnPath('certutil'), 'libnss3-tools'],
+    [isOnPath('openssl'), 'openssl'],
+  ]);
+  installFromConda(join(S3_PROGRAMS, 'mc'), ['minio-client=2025.08.13.08.35.41', 'litestream=0.5.10']);
+  installWithPip(pythonPackages('s3-programs'), ['deltalake==1.8.0']);
 }
 
 function installDrivers(): void {

@@ -33,15 +33,16 @@ const RESERVED = namesIn(`
   access-key-file discovery-srv discovery-srv-name discovery-token discovery-endpoints
   discovery-dial-timeout discovery-request-timeout discovery-keepalive-time discovery-keepalive-timeout
   discovery-insecure-transport discovery-insecure-skip-tls-verify discovery-cert discovery-key
-  discovery-cacert discovery-user discovery-password initial-cluster-state initial-cluster-token cert-file
-  key-file client-cert-auth trusted-ca-file auto-tls peer-cert-file peer-key-file peer-client-cert-auth
+  discovery-cacert discovery-user discovery-password initial-cluster-state initial-cluster-token
+  client-cert-auth trusted-ca-file auto-tls peer-cert-file peer-key-file peer-client-cert-auth
   peer-client-cert-file peer-client-key-file peer-trusted-ca-file peer-auto-tls`);
 
 const REMEMBERED = namesIn(`
   zone witness wal-dir listen-peer-urls listen-client-urls listen-client-http-urls listen-dashboard-urls
   initial-advertise-peer-urls advertise-client-urls leader-rank namespace-port-offset listen-metrics-urls
   listen-zookeeper-urls listen-consul-urls consul-node-meta listen-dns-urls listen-sqs-urls listen-s3-urls
-  listen-webdav-urls listen-postgres-urls listen-postgres-read-urls postgres-bin postgres-user`);
+  listen-webdav-urls listen-postgres-urls listen-postgres-read-urls postgres-bin postgres-user
+  cert-file key-file`);
 
 const COMPARED_AT_WITNESSES = namesIn(`
   heartbeat-interval election-timeout quota-backend-bytes auto-compaction-mode auto-compaction-retention

@@ -1,8 +1,12 @@
 /** The variables of a credentials file. `packages/lab/interop/managed/drivers.ts` tries them with real drivers. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { test } from 'node:test';
+import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { type TestContext, test } from 'node:test';
 import { parseEnv } from 'node:util';
+import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
+import { certificateBlocks } from '@synod/network/tls/pem-file.ts';
 import { DEFAULT_PORTS } from '../../src/capabilities/consul/agent/host-agent.ts';
 import { CAPABILITIES } from '../../src/capabilities/list.ts';
 import { type CredentialsOrder, credentialsText } from '../../src/member/managed/credentials.ts';
@@ -89,4 +93,59 @@ test('the database password changes only with its generation', () => {
   );
   assert.equal(others[0], usual);
   assert.equal(new Set(others).size, 3);
+});
+
+/** Sources a file that is its own CA file twice, with these former CAs. */
+function sourced(t: TestContext, shell: string, former: Record<string, string>, prepare = (_: string) => {}) {
+  const folder = new CertificateFolder(t);
+  const authorityFile = folder.write("shop's.env", '');
+  const setup = { settings: { with: 'keys,files' }, clients: { trusted: [CLUSTER] } } as never;
+  folder.write("shop's.env", textOf({ authorityFile, setup }));
+  const env = Object.entries(former).map(([name, text]) => [name, folder.write(name, text)]);
+  const TMPDIR = dirname(authorityFile);
+  const merged = `${TMPDIR}/synod-trust-${process.getuid!()}`;
+  prepare(merged);
+  const script = `. "$1"; . "$1"; printf '%s\\n' "$NODE_EXTRA_CA_CERTS" "$AWS_CA_BUNDLE" "$SSL_CERT_FILE"`;
+  const { stdout, stderr } = spawnSync(shell, ['-euCc', script, '-', authorityFile], {
+    encoding: 'utf8',
+    // With a socket as its input, bash reads its start-up files.
+    stdio: ['ignore', 'pipe', 'pipe'],
+    env: { PATH: process.env['PATH'], TMPDIR, ...Object.fromEntries(env) },
+  });
+  const texts = stdout
+    .trim()
+    .split('\n')
+    .map((path) => readFileSync(path, 'utf8'));
+  return { texts, stderr, merged };
+}
+
+const [CLUSTER, OF_NODE, OF_AWS, OF_SYSTEM] = ['cluster', 'node', 'aws', 'system'].map(
+  (name) => new TestAuthority(name).certificate,
+) as [string, string, string, string];
+
+for (const shell of ['sh', 'bash'])
+  test(`MC20: ${shell} adds the cluster's CA to those that each variable had, and copies no secret`, (t) => {
+    const { texts, stderr, merged } = sourced(t, shell, {
+      NODE_EXTRA_CA_CERTS: `export SYNOD_PASSWORD=other\nSYNOD_AUTHORITY='\n${OF_NODE}'\n`,
+      AWS_CA_BUNDLE: `\uFEFF${OF_AWS.trim()}`,
+      SSL_CERT_FILE: OF_SYSTEM,
+    });
+    assert.equal(stderr, '');
+    assert.deepEqual(texts, [CLUSTER + OF_NODE, CLUSTER + OF_AWS, CLUSTER + OF_SYSTEM]);
+    assert.equal(readdirSync(merged).length, 3);
+  });
+
+test("MC20: AWS's clients keep the system's CAs", (t) => {
+  const { texts } = sourced(t, 'sh', { SSL_CERT_FILE: OF_SYSTEM });
+  assert.deepEqual(
+    texts.map((text) => certificateBlocks(text).length),
+    [1, 2, 2],
+  );
+});
+
+test('MC20: the merged CAs go into no directory that another user may have prepared', (t) => {
+  const link = (merged: string) => symlinkSync(dirname(merged), merged);
+  const { texts, stderr } = sourced(t, 'sh', { SSL_CERT_FILE: OF_SYSTEM }, link);
+  assert.match(stderr, /SSL_CERT_FILE cannot have both/);
+  assert.equal(texts[2], OF_SYSTEM);
 });

@@ -100,8 +100,8 @@ export class ManagedMachine {
   }
 
   /** Verifies the certificate of one of its ports, and returns it. */
-  async certificate(ca: Buffer, offset = 0) {
-    const socket = connect({ host: this.address, port: this.port + offset, ca });
+  async certificate(ca: Buffer, offset = 0, servername = '') {
+    const socket = connect({ host: this.address, port: this.port + offset, ca, servername });
     await once(socket, 'secureConnect');
     const certificate = socket.getPeerX509Certificate()!;
     socket.destroy();

@@ -20,17 +20,30 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { freePortsFrom } from '@synod/network/test/free-ports.ts';
+import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { until } from '@synod/network/test/until.ts';
 import { run as runInProcess } from '../cli/client/recorded-terminal.ts';
 import { MAIN_FILE, run, SynodProcess } from '../cli/synod-process.ts';
 import { ManagedMachine, variablesIn } from './machines.ts';
 
+const OWNER = new TestAuthority('owner');
+
 test('a managed cluster of one', async (t) => {
   const machine = await ManagedMachine.create(t, 'm1');
   // A wrong setting of a start that failed must not become the cluster's.
   assert.match(await machine.refusedStart('init', `--audit-log=${machine.root}/no/audit`), /cannot open/);
+  const { certificateFile, keyFile } = new CertificateFolder(t).issued(
+    'own',
+    OWNER.issue({ hosts: ['*.a.test'] }),
+  );
+  assert.match(
+    await machine.refusedStart('init', `--cert-file=${keyFile}`, `--key-file=${keyFile}`),
+    /has no certificate/,
+  );
   await machine.start(
     'init',
+    `--cert-file=${certificateFile}`,
+    `--key-file=${keyFile}`,
     '--with=files',
     '--certificate-lifetime=10s',
     '--zone=a',
@@ -47,6 +60,8 @@ test('a managed cluster of one', async (t) => {
   await t.test('a file of credentials has the rights of its user, and ends alone', () =>
     credentials(machine),
   );
+  await t.test('MC19: credentials for the owner’s name trust the owner’s CA', () => publicName(machine));
+  await t.test('T9: a certificate signs in at the gateway, but not for a web page', () => gateway(machine));
   await t.test('only root may make the calls of the cluster', () => rights(machine));
   await t.test('the audit log has the id of a new token, and not its secret', () => audit(machine));
   await t.test('MC4: old files outlast six rotations, and old certificates end with the retirement', () =>
@@ -98,13 +113,21 @@ test('a restore turns a cluster of synod start into a managed one', async (t) =>
   );
 });
 
-async function post(machine: ManagedMachine, offset: number, path: string, body: object, headers = {}) {
+async function post(
+  machine: ManagedMachine,
+  offset: number,
+  path: string,
+  body: object,
+  headers = {},
+  tls = {},
+) {
   const ca = readFileSync(machine.admin['SYNOD_CACERT']!);
   const sent = request({
     host: machine.address,
     port: machine.port + offset,
     path,
     ca,
+    ...tls,
     agent: false,
     method: 'POST',
     headers: { 'content-type': 'application/json', ...headers },
@@ -179,6 +202,33 @@ async function credentials(machine: ManagedMachine): Promise<void> {
   await machine.synod(`access-key delete ${adminKey}`);
   await until(() => machine.admin['AWS_ACCESS_KEY_ID'] !== adminKey);
   assert.match(await machine.refusal('backup create s3://backups/synod'), /own file store/);
+}
+
+async function publicName(machine: ManagedMachine): Promise<void> {
+  const line = `user credentials shop --via=s3.a.test --file=${machine.root}/unknown.env`;
+  assert.match((await machine.attempt(line)).stderr, /^Warning: .* --also-trust CA_FILE.\n$/);
+  writeFileSync(`${machine.root}/owner.pem`, OWNER.certificate);
+  for (const format of ['shell', 'plain']) {
+    const file = await fileOfShop(
+      machine,
+      format,
+      ` --format=${format} --via=s3.a.test --also-trust=${machine.root}/owner.pem`,
+    );
+    const ca = readFileSync(file['SYNOD_CACERT']!);
+    for (const offset of [0, 3, 5, 8, 9])
+      assert.equal((await machine.certificate(ca, offset, 's3.a.test')).issuer, 'CN=owner');
+    assert.match((await machine.certificate(ca, 8, 'localhost')).issuer, /Synod/);
+  }
+}
+
+async function gateway(machine: ManagedMachine): Promise<void> {
+  await fileOfShop(machine, 'json', ' --certificate=1h');
+  const pem = readFileSync(join(machine.root, 'json.pem'));
+  const statusOf = async (key: string, headers = {}) =>
+    (await post(machine, 0, '/v3/kv/range', { key: btoa(key) }, headers, { cert: pem, key: pem })).status;
+  assert.deepEqual([await statusOf('shop/a'), await statusOf('other')], [200, 403]);
+  assert.equal(await statusOf('shop/a', { 'sec-fetch-site': 'cross-site' }), 400);
+  assert.equal(await statusOf('shop/a', { origin: 'https://a.test', 'sec-fetch-site': 'same-origin' }), 400);
 }
 
 async function audit(machine: ManagedMachine): Promise<void> {

@@ -64,6 +64,7 @@ export const files: Capability<FileSettings> = {
     variables: (given) => ({
       ...signingVariables(given, given.settings['s3-region'] || FILE_FLAGS['s3-region'].default),
       AWS_ENDPOINT_URL_S3: `https://${given.addresses('s3', 8587)[0]}`,
+      AWS_ENDPOINT_URL_STS: `https://${given.addresses('s3', 8587)[0]}`,
       WEBDAV_URL: `https://${given.addresses('webdav', 8588)[0]}`,
     }),
   },

@@ -69,6 +69,7 @@ export const queues: Capability<SqsSettings> = {
       ...signingVariables(given, given.settings['sqs-region'] || QUEUE_FLAGS['sqs-region'].default),
       AWS_ENDPOINT_URL_SQS: `https://${given.addresses('queues', 8586)[0]}`,
       AWS_ENDPOINT_URL_SNS: `https://${given.addresses('queues', 8586)[0]}`,
+      AWS_ENDPOINT_URL_STS: `https://${given.addresses('queues', 8586)[0]}`,
     }),
   },
   dashboard: async (host) => (await import('./dashboard-calls.ts')).dashboardPart(host),

@@ -19,6 +19,7 @@ import {
 } from '../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 import { callCluster } from './cluster-call.ts';
+import { authoritiesFor, authoritiesOf, authoritiesText, SYSTEM } from './further-authorities.ts';
 
 export const tokenCreate = clientCommand({
   usage: '[options]',
@@ -102,8 +103,11 @@ export const userCredentials = clientCommand({
     ),
     'ca-path': textFlag('the path at which the application will find its copy of NAME-ca.pem'),
     via: textFlag(
-      'connect through "agent", or through a load balancer whose host is in the setting certificate-hosts',
+      'connect through "agent", or through a host that is in the setting certificate-hosts or in your own certificate',
     ),
+    'also-trust': textFlag(`further CAs for the CA file: files, and "${SYSTEM}" for those of this machine`, {
+      isList: true,
+    }),
     'password-generation': numberFlag(
       'after a leak: 1, 2 and so on each give the user another database password, also in later files',
     ),
@@ -116,6 +120,7 @@ export const userCredentials = clientCommand({
     'synod user credentials shop',
     'synod user credentials shop --format plain --ca-path /etc/shop/shop-ca.pem',
     'synod user credentials shop --via agent',
+    'synod user credentials shop --via synod.example.com',
     'synod user credentials kubernetes --certificate 8760h',
   ],
   async run(context) {
@@ -131,10 +136,15 @@ export const userCredentials = clientCommand({
       throw badArguments('--via takes "agent", or a host without a scheme and a port');
     if (format === 'plain') checkPlainValues(user, path);
     for (const newFile of files) checkNewFile(newFile);
-    if (via !== '' && via !== 'agent') await warnOfUncertifiedHost(context, via.toLowerCase());
+    const alsoTrusted: string[] = context.flags['also-trust'].match(/[^,]+/g) ?? [];
+    const further = authoritiesOf(alsoTrusted);
     const generation = context.flags['password-generation'];
     const wanted = { user, path, certificateMs, format, via, generation };
-    const { keyId, text, authorities, certificate } = await callCluster(context, 'createCredentials', wanted);
+    const { keyId, text, authorities, certificate, ownerChain } = await callCluster(
+      context,
+      'createCredentials',
+      wanted,
+    );
     // A member of an earlier release ignores these options, and sends no CAs.
     if (authorities === undefined && (caFile !== undefined || via !== '' || generation !== 0)) {
       await callService(context, ACCESS_KEY_CALLS, 'delete', { id: keyId });
@@ -143,9 +153,20 @@ export const userCredentials = clientCommand({
         '--format plain, --ca-path, --via and --password-generation need release 0.8.0 or later. Upgrade all members first',
       );
     }
-    writeWhole(envFile, text);
+    const ofOwner = ownerChain && authoritiesFor(ownerChain, further);
+    if (ownerChain === undefined) {
+      if (via !== '' && via !== 'agent') await warnOfUncertifiedHost(context, via.toLowerCase());
+    } else if (ofOwner === undefined)
+      context.terminal.error(
+        'Warning: clients will reject your own certificate, because this machine does not know its CA. Write another file with --also-trust CA_FILE.\n',
+      );
+    further.push(...(ofOwner ?? []));
+    if (format === 'shell') writeWhole(envFile, text + authoritiesText(further, 'shell'));
+    // SSL_CERT_FILE replaces the CAs of the application's system.
+    else writeWhole(envFile, text + (alsoTrusted.includes(SYSTEM) ? `SSL_CERT_FILE=${path}\n` : ''));
     // The CA is public, and a container or a service often runs as another user.
-    if (caFile !== undefined) writeFileSync(caFile, authorities!, { mode: 0o644 });
+    if (caFile !== undefined)
+      writeFileSync(caFile, authorities + authoritiesText(further, 'pem'), { mode: 0o644 });
     if (certificateFile !== undefined) writeWhole(certificateFile, certificate!);
     if (generation !== 0)
       context.terminal.error(

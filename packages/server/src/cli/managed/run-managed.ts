@@ -20,11 +20,13 @@ import {
   isAsSet,
   isLoopbackHost,
   managedConfig,
+  ownerCertificatesOf,
   peerUrlOf,
   withoutTakenBack,
 } from '../../member/managed/managed-config.ts';
 import { MemberHome } from '../../member/managed/member-home.ts';
 import { renewObserverHome } from '../../member/managed/observer-home.ts';
+import { checkOwnerCertificates } from '../../member/managed/owner-certificates.ts';
 import { createToken } from '../../member/managed/token-calls.ts';
 import { BackupProblem } from '../../services/backup/backup-problem.ts';
 import { JoinRefusal, parseJoinToken, pinOf } from '../../services/joining/join-token.ts';
@@ -88,6 +90,8 @@ async function prepare(
   refuseRootInOthers(given.directory);
   const existing = MemberHome.open(given.directory);
   const line = existing === undefined ? given : withRemembered(given, warn);
+  if (existing === undefined || existing.record.isFounding)
+    await checkOwnerCertificates(ownerCertificatesOf(line));
   if (existing?.record.isFounding && command === 'init') correctSettings(existing, line);
   if (existing !== undefined) checkLaterStart(existing, line, warn);
   if (existing?.record.observes && line.token !== undefined)

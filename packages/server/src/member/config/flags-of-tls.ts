@@ -5,10 +5,10 @@ import { flag } from '../../base/flags/flag-table.ts';
 export const FLAGS_OF_TLS = {
   'cert-file': flag({
     kind: 'string',
-    scope: 'reserved',
-    help: 'server certificate for clients (PEM file); https:// addresses need it',
+    scope: 'remembered',
+    help: 'server certificate for clients (PEM file); https:// addresses need it. In a managed cluster: a list of your own certificates',
   }),
-  'key-file': flag({ kind: 'string', scope: 'reserved', help: 'private key of cert-file (PEM file)' }),
+  'key-file': flag({ kind: 'string', scope: 'remembered', help: 'private key of cert-file (PEM file)' }),
   'client-cert-auth': flag({
     kind: 'boolean',
     default: 'false',

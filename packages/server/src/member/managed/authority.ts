@@ -17,6 +17,7 @@ export interface CertificateOrder extends Pick<CertificateFields, 'hosts' | 'use
   readonly lifetimeMs: number;
 }
 
+const NAME = 'Synod authority';
 const KEY_OWNER = { id: 'authority', user: '' };
 
 /** With `former`, it is that one's successor. */
@@ -62,6 +63,11 @@ export function issue(
   return [certificate, ...bridges, pemOfKey(key)].join('');
 }
 
+/** Of any cluster. */
+export function isClusterAuthority({ subject }: X509Certificate): boolean {
+  return subject.startsWith(`CN=${NAME} `);
+}
+
 export function expiryOf(certificate: string): Date {
   return new X509Certificate(certificate).validToDate;
 }
@@ -78,7 +84,7 @@ function signature(signingKey: KeyObject, lifetimeMs: number) {
 /** Each key has a name of its own, because some clients find an issuer by its name alone. */
 function nameOfAuthority(key: KeyObject): CertificateFields['subject'] {
   const digest = hash('sha256', createPublicKey(key).export({ type: 'spki', format: 'der' }));
-  return { commonName: `Synod authority ${digest.slice(0, 12)}` };
+  return { commonName: `${NAME} ${digest.slice(0, 12)}` };
 }
 
 function keyOf({ sealedKey }: StoredAuthority, passphrases: readonly string[]): KeyObject {

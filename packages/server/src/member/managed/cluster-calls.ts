@@ -34,6 +34,7 @@ import { endAccounts } from './deleted-user.ts';
 import { AUTHORITY_LIFETIME_MS, BRIDGES_MAX, OBSERVER_REPORT_MS } from './limits.ts';
 import type { MemberHome } from './member-home.ts';
 import { rotationAt } from './member-secrets.ts';
+import { ownerChainFor } from './owner-certificates.ts';
 import { changeSetup, createToken, listTokens, revokeToken } from './token-calls.ts';
 
 export interface ClusterParts {
@@ -65,6 +66,15 @@ export interface CredentialsWanted {
   readonly format?: string;
   readonly via?: string;
   readonly generation?: number;
+}
+
+interface CredentialsMade {
+  readonly keyId: string;
+  readonly text: string;
+  readonly authorities?: string;
+  readonly certificate: string | undefined;
+  /** If the file names a host for which the member serves its owner's certificate. */
+  readonly ownerChain?: readonly string[] | undefined;
 }
 
 /** Each rejects with OwnCallError or ConfigFailure. */
@@ -232,7 +242,7 @@ async function generationOf(
 async function createCredentials(
   call: ClusterCall,
   { user, path: authorityFile, certificateMs, format, via, generation: given }: CredentialsWanted,
-): Promise<{ keyId: string; text: string; authorities?: string; certificate: string | undefined }> {
+): Promise<CredentialsMade> {
   const {
     host: { service },
     home,
@@ -265,6 +275,7 @@ async function createCredentials(
       passphrases: home.passphrases,
     }),
     authorities: setup.clients.trusted.join(''),
+    ownerChain: via === 'agent' ? undefined : ownerChainFor(home, via || home.record.address),
     certificate:
       lifetimeMs > 0
         ? issue(setup.clients, home.passphrases, { commonName: user, lifetimeMs, hosts: [], use: 'client' })

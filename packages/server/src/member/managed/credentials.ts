@@ -9,6 +9,7 @@ import { lastingPassphrase, lastingSecret } from '../../services/access-keys/las
 import { shellWord } from '../../terminal/process/help-layout.ts';
 import { capabilitiesIn } from './cluster-settings.ts';
 import { hostAndPort } from './managed-config.ts';
+import { keepFormerTrust, NOTE_FORMER_TRUST } from './shell-trust.ts';
 
 const AGENT_CLIENT_PORT = 2379;
 
@@ -46,6 +47,7 @@ ${variables.map(([name, value]) => `${name}=${value}\n`).join('')}`;
   const paths = variables.filter(([, value]) => value === authorityFile).map(([name]) => name);
   return `${title}
 # Source this file in a shell. For Docker, systemd and dotenv: synod user credentials NAME --format plain
+${NOTE_FORMER_TRUST}
 ${variables.map(([name, value]) => `export ${name}=${shellWord(value)}\n`).join('')}
 # Clients skip the text around a certificate, so a copy of this file can be its own CA file.
 SYNOD_AUTHORITY='
@@ -58,7 +60,7 @@ case $SYNOD_USER in *[[:cntrl:]]) echo 'Save this credentials file with Unix lin
 else
   echo "The CA file $SYNOD_CACERT is missing. Copy this credentials file there, or source it in bash or zsh." >&2
 fi
-${capabilities.map(({ managed }) => managed?.shellLines ?? '').join('')}`;
+${keepFormerTrust(paths.includes('AWS_CA_BUNDLE'))}${capabilities.map(({ managed }) => managed?.shellLines ?? '').join('')}`;
 }
 
 function variablesOf(order: CredentialsOrder, capabilities: readonly Capability[]): Record<string, string> {

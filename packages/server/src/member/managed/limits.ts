@@ -4,6 +4,8 @@ export const DAY_MS = 24 * 3_600_000;
 
 /** How often a member looks at its certificates and at the cluster's setup. */
 export const UPKEEP_MS = 500;
+/** How often it looks whether the owner has renewed a certificate. */
+export const OWNER_CERTIFICATES_MS = 2_000;
 /** A new member says why it may still wait. */
 export const SLOW_JOIN_MS = 20_000;
 

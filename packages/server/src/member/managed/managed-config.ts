@@ -1,12 +1,16 @@
 /** The configuration of a managed member: what follows from its place, then the cluster's settings, then its own flags. */
 
 import { isIPv4, isIPv6 } from 'node:net';
+import { resolve } from 'node:path';
 import { ROOT } from '@synod/coordination/auth/auth-commands.ts';
 import type { ClusterSettings } from '@synod/coordination/setup/setup-module.ts';
+import { counted } from '@synod/dashboard/text/quantities.ts';
 import { knownInterfaces } from '@synod/network/sockets/default-host.ts';
+import type { CertificatePaths } from '@synod/network/tls/tls-config.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
 import type { GivenValue } from '../../base/flags/flag-table.ts';
 import { booleanOf } from '../../base/flags/flag-values.ts';
+import { pathWithHome } from '../../base/flags/home-path.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { type HealthFinding, warning } from '../../host/health.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
@@ -81,6 +85,8 @@ export function managedConfig(
     if (observes && name === 'update-peer-urls') continue;
     // A set keeps its command line from the founding on, and only warns of another protocol.
     if (name === 'consensus') continue;
+    // The owner's certificates serve beside the cluster's.
+    if (name === 'cert-file' || name === 'key-file') continue;
     if (scopeOf(known, name) === 'reserved')
       refuse(
         `${given.origin} conflicts with a managed cluster, which takes care of that itself. Leave it out.`,
@@ -94,11 +100,26 @@ export function managedConfig(
   }
   if (flags.get('backup-key-file')?.text === 'cluster.key') add({ 'backup-key-file': home.files.clusterKey });
   const readFile = (path: string) => secrets.get(path) ?? sources.readFile(path);
-  const config = followingRotations(
+  const config = withHomeFiles(
     configOfFlags({ flags, isFromFile: false }, { ...sources, readFile }, warn),
     home,
+    ownerCertificatesOf({ flags: own, sources }),
   );
   return embed?.(config) ?? config;
+}
+
+/** @throws ConfigFailure */
+export function ownerCertificatesOf({ flags, sources }: ManagedStart): CertificatePaths[] {
+  const pathsOf = (name: FlagName): string[] =>
+    (flags.get(name)?.text.split(',') ?? []).flatMap((path) =>
+      path.trim() === '' ? [] : resolve(sources.workingDirectory, pathWithHome(path.trim())),
+    );
+  const [certificates, keys] = [pathsOf('cert-file'), pathsOf('key-file')];
+  if (certificates.length !== keys.length)
+    refuse(
+      `--cert-file names ${counted(certificates.length, 'file')}, and --key-file ${keys.length}. Give a key for each certificate, in the same order. --cert-file= --key-file= takes both back.`,
+    );
+  return certificates.map((certificateFile, at) => ({ certificateFile, keyFile: keys[at]! }));
 }
 
 /** An empty value takes a remembered flag back. */
@@ -143,14 +164,19 @@ export function conflictsOf(given: ManagedStart, settings: ClusterSettings): Hea
     );
 }
 
-/** Lets the member follow a rotation of secrets without a restart. */
-function followingRotations(config: MemberConfig, home: MemberHome): MemberConfig {
+/** Lets the member follow a rotation of secrets and a renewal of the owner's certificates without a restart. */
+function withHomeFiles(
+  config: MemberConfig,
+  home: MemberHome,
+  ofOwner: readonly CertificatePaths[],
+): MemberConfig {
   const { clientTls, peerTls } = config;
-  const { clusterKey, clients, members } = home.files;
+  const { clusterKey, clients, members, ownerCopy } = home.files;
+  const ownerFiles = ofOwner.map((_, at) => ownerCopy(at));
   return {
     ...config,
     accessKeyPassphrases: { file: clusterKey, known: home.passphrases },
-    ...(clientTls && { clientTls: { ...clientTls, noticeFile: clients.notice } }),
+    ...(clientTls && { clientTls: { ...clientTls, noticeFile: clients.notice, ownerFiles } }),
     ...(peerTls && { peerTls: { ...peerTls, noticeFile: members.notice } }),
   };
 }

@@ -40,12 +40,19 @@ import { startMember } from '../start-member.ts';
 import { tryAddresses } from '../take-places.ts';
 import { expiryOf } from './authority.ts';
 import { autopilotSettings } from './cluster-settings.ts';
-import { AUTHORITY_WARNING_MS, UPKEEP_MS } from './limits.ts';
-import { conflictsOf, equipMachine, type ManagedStart, managedConfig } from './managed-config.ts';
+import { AUTHORITY_WARNING_MS, OWNER_CERTIFICATES_MS, UPKEEP_MS } from './limits.ts';
+import {
+  conflictsOf,
+  equipMachine,
+  type ManagedStart,
+  managedConfig,
+  ownerCertificatesOf,
+} from './managed-config.ts';
 import { type MemberHome, writeIfChanged } from './member-home.ts';
 import { memberKeys, rotationFindings, writeNotices } from './member-secrets.ts';
 import { askForMissedSecrets } from './missed-secrets.ts';
 import { OwnCertificates } from './own-certificates.ts';
+import { OwnerCertificates } from './owner-certificates.ts';
 import { type ManagedRole, takeRole } from './roles.ts';
 import { adminKey, adminText, secureCluster } from './root-account.ts';
 
@@ -63,6 +70,7 @@ export class ManagedMember {
   private readonly parts: ManagedMemberParts;
   private readonly capabilities: readonly Capability[];
   private readonly certificates: OwnCertificates;
+  private readonly ofOwner: OwnerCertificates;
   private readonly readiness = Promise.withResolvers<void>();
   private readonly failure = Promise.withResolvers<string>();
   private readonly removal = Promise.withResolvers<string>();
@@ -87,6 +95,7 @@ export class ManagedMember {
     this.parts = parts;
     this.capabilities = parts.given.sources.capabilities;
     this.certificates = new OwnCertificates(home);
+    this.ofOwner = new OwnerCertificates(home, ownerCertificatesOf(parts.given), log);
     this.tasks = new Tasks(NODE_RUNTIME, log);
     this.settings = new RollingSettings({
       log,
@@ -115,12 +124,14 @@ export class ManagedMember {
     try {
       home.update({});
       this.certificates.renewIfDue();
+      this.ofOwner.dropFormer();
       this.noteStart(home.record.setup.settings);
     } catch (error) {
       throw new StartFailure(`its certificates could not be made: ${(error as Error).message}`);
     } finally {
       lock.release();
     }
+    this.tasks.repeat('take the owner’s certificates', OWNER_CERTIFICATES_MS, () => this.ofOwner.follow());
     await this.startWith(home.record.setup.settings);
     this.tasks.repeat('renew its certificates', UPKEEP_MS, () => this.renewCertificates());
     this.tasks.repeat('follow the setup of the cluster', UPKEEP_MS, () => this.isServing && this.follow());
@@ -332,6 +343,7 @@ export class ManagedMember {
     const isNew = setup !== undefined && setup.version > own.version;
     const isBehind = this.settings.isBehind || (isNew && needsRestart(own.settings, setup.settings));
     yield* this.conflicts();
+    yield* this.ofOwner.findings(Date.now());
     if (this.isServing && !this.host.service.authEnabled)
       yield warning(
         'Authentication is off, so anyone who reaches it can read all data and join.',

@@ -56,6 +56,8 @@ export function homeFiles(directory: string) {
       own: join(directory, 'tls', 'server.pem'),
       notice: join(directory, 'tls', 'notice.json'),
     },
+    /** Of the owner's certificate at this place in `--cert-file`. */
+    ownerCopy: (at: number) => join(directory, 'tls', `owner-${at}.pem`),
     members: {
       authority: join(directory, 'tls', 'peer-authority.pem'),
       own: join(directory, 'tls', 'peer.pem'),

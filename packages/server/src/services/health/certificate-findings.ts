@@ -63,12 +63,18 @@ function validity(
   nowMs: number,
 ): HealthFinding[] {
   const { validFromDate: from, validToDate: to } = certificate;
-  const leftMs = to.getTime() - nowMs;
-  if (leftMs <= 0) return [failure(`${what} expired at ${to.toISOString()}. New connections fail.`, remedy)];
+  if (to.getTime() <= nowMs)
+    return [failure(`${what} expired at ${to.toISOString()}. New connections fail.`, remedy)];
   if (from.getTime() > nowMs)
     return [failure(`${what} is not valid before ${from.toISOString()}.`, 'Correct the clock.')];
-  const isDue = leftMs < Math.min(WARNING_MS, WARNING_SHARE * (to.getTime() - from.getTime()));
-  return isDue ? [warning(`${what} expires at ${to.toISOString()}.`, remedy)] : [];
+  return expiresSoon(certificate, nowMs) ? [warning(`${what} expires at ${to.toISOString()}.`, remedy)] : [];
+}
+
+export function expiresSoon(
+  { validFromDate: from, validToDate: to }: X509Certificate,
+  nowMs: number,
+): boolean {
+  return to.getTime() - nowMs < Math.min(WARNING_MS, WARNING_SHARE * (to.getTime() - from.getTime()));
 }
 
 /** Never empty. */

@@ -38,6 +38,11 @@ export function readCertificateFiles(
   return texts;
 }
 
+/** @throws CommandFailure */
+export function readAuthorities(flag: string, path: string): Buffer {
+  return usable(`${flag}: ${path}`, path, certificatePem);
+}
+
 function usable(name: string, path: string, pem: (bytes: Buffer) => Buffer): Buffer {
   try {
     return pem(readFileSync(path));

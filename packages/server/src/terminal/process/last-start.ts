@@ -72,6 +72,11 @@ export function rememberedFlags(
       const [, name, text = flags[at + 1]] = /^--([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
       if (name === undefined || !text || !isWanted(name)) continue;
       if (name.endsWith('-bin')) values.set(name, text.replace(/[^:]+/g, absolute));
+      else if (name.endsWith('-file'))
+        values.set(
+          name,
+          text.replace(/[^,]+/g, (path) => absolute(pathWithHome(path.trim()))),
+        );
       else values.set(name, name.endsWith('-dir') ? absolute(pathWithHome(text)) : text);
     }
   } catch (error) {
