@@ -18,7 +18,7 @@ export interface Image {
   readonly userId: number;
 }
 
-/** npm's PostgreSQL on this machine's /usr, as in the images up to Synod 0.12. */
+/** npm's PostgreSQL on this machine's /usr, as in earlier images. */
 export const NPM_TAG = 'npm';
 export const OLD_MAJOR_TAG = 'postgres-18';
 /** Every other tag. */

@@ -10,6 +10,7 @@ import type { RunningPod } from './running-pod.ts';
 
 const WORDS = `create table words (word text collate "en-x-icu" primary key);
   insert into words select md5(n::text) from generate_series(1, 1000) n`;
+const NOT_IN_PLAIN_DEBIAN = `set timezone = 'Asia/Calcutta'; create extension pgcrypto; select encrypt('a', 'key', 'bf')`;
 const STALE_COLLATION = /lacks version .*en-x-icu/;
 
 /** Both builds have PostgreSQL 19, but other C libraries, ICUs and features. */
@@ -21,6 +22,7 @@ export async function leaveNpmBuild(release: Release): Promise<void> {
   await sql(release, 'reindex database');
   await sql(release, 'alter collation "en-x-icu" refresh version');
   await until('the warning ends', async () => !(await warns()), PATIENCE);
+  await sql(release, NOT_IN_PLAIN_DEBIAN);
   await sql(release, "select pg_import_system_collations('pg_catalog')");
   await sql(release, 'create table texts (body text compression lz4 collate "de_DE.utf8")');
 }
