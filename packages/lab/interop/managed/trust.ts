@@ -21,7 +21,7 @@ import { target } from '../../harness/target.ts';
 import { S3_PROGRAMS } from './suites.ts';
 
 const NAME = 'synod.example.test';
-const ADDRESSES = ['127.0.0.11', '127.0.0.12', '127.0.0.13'];
+const S3_PORTS = [2387, 2407, 2427];
 
 createHub();
 const host = new ShellMachine('host', 1, {
@@ -35,10 +35,7 @@ const host = new ShellMachine('host', 1, {
 });
 const fileOf = (name: string): string => join(host.directory, name);
 // The wildcard of the owner's certificate covers the members' addresses too.
-host.write(
-  'hosts',
-  `127.0.0.1 localhost\n${ADDRESSES.map((address, at) => `${address} m${at + 1}.example.test ${NAME}\n`).join('')}`,
-);
+host.write('hosts', `127.0.0.1 localhost m1.example.test m2.example.test m3.example.test ${NAME}\n`);
 // The browser and the load run in this process's network, so the machine shares it.
 shell(
   `ip netns delete host; ip netns attach host 1; ip link delete hub; mount --bind ${fileOf('hosts')} /etc/hosts`,
@@ -71,7 +68,7 @@ const joinCommand = await host.startUntil(
 );
 for (const member of [2, 3])
   await host.startUntil(
-    `${joinCommand} ${flags} --address 127.0.0.1${member} --data-dir m${member}`,
+    `${joinCommand} ${flags} --address m${member}.example.test --base-port ${2359 + 20 * member} --namespace-port-offset ${member} --data-dir m${member}`,
     /is ready, with TLS/,
   );
 await host.admin(`synod health --wait
@@ -142,7 +139,6 @@ async function tryBrowser(): Promise<void> {
   const upload = async (url: string) =>
     (await fetch(url, { method: 'PUT', body: new Blob(['from the browser']) })).status;
   assert.equal(await page.evaluate(upload, await presigned('put_object')), 200);
-  assert.equal(await host.admin('synod files cat shop/upload'), 'from the browser');
 
   for (const name of [NAME, 'm1.example.test']) {
     await page.goto(`https://${name}:2384`);
@@ -161,14 +157,13 @@ async function tryBrowser(): Promise<void> {
 async function renewUnderLoad(): Promise<void> {
   const { host: hostHeader, pathname, search } = new URL(await presigned('get_object'));
   const ca = readFileSync(fileOf('root.pem'));
-  const shown = new Map<string, string>();
+  const shown = new Map<number, string>();
   let [count, isOver] = [0, false];
-  const load = async (address: string): Promise<void> => {
+  const load = async (port: number): Promise<void> => {
     while (!isOver) {
       const options = {
-        host: address,
-        port: 2387,
-        servername: NAME,
+        host: NAME,
+        port,
         headers: { host: hostHeader },
         ca,
         agent: false,
@@ -176,15 +171,15 @@ async function renewUnderLoad(): Promise<void> {
       const [response] = (await once(get({ ...options, path: pathname + search }), 'response')) as [
         IncomingMessage,
       ];
-      shown.set(address, (response.socket as TLSSocket).getPeerX509Certificate()!.serialNumber);
+      shown.set(port, (response.socket as TLSSocket).getPeerX509Certificate()!.serialNumber);
       assert.equal(await text(response), 'from the browser');
       count++;
     }
   };
-  const loads = Promise.all([...ADDRESSES, ...ADDRESSES].map(load));
+  const loads = Promise.all([...S3_PORTS, ...S3_PORTS].map(load));
   const allShow = (file: string) => {
     const { serialNumber } = new X509Certificate(readFileSync(fileOf(file)));
-    return until(`all members show ${file}`, () => ADDRESSES.every((one) => shown.get(one) === serialNumber));
+    return until(`all members show ${file}`, () => S3_PORTS.every((one) => shown.get(one) === serialNumber));
   };
   await allShow('1.pem');
   await host.run('cat 2.pem intermediate.pem >live/fullchain.pem');

@@ -292,7 +292,10 @@ async function laterStarts(t: TestContext, machine: ManagedMachine): Promise<voi
   const [, command] = /^ExecStart=.* .*synod\.js"? (.*)/m.exec(
     readFileSync(join(machine.root, 'synod.service'), 'utf8'),
   )!;
-  assert.equal(command, `join --data-dir=${machine.directory} --zone=a --namespace-port-offset=7`);
+  assert.equal(
+    command!.replace(/=\S+(own.*?\.pem)/g, '=$1'),
+    `join --data-dir=${machine.directory} --cert-file=own.pem --key-file=own-key.pem --zone=a --namespace-port-offset=7`,
+  );
   for (const words of [command!.split(' '), ['start', '--data-dir', machine.directory]]) {
     await machine.kill();
     machine.process = new SynodProcess(t, words);
@@ -301,6 +304,7 @@ async function laterStarts(t: TestContext, machine: ManagedMachine): Promise<voi
   }
   await machine.kill();
   await machine.start('init');
+  assert.ok(await machine.certificate(Buffer.from(OWNER.certificate), 8, 's3.a.test'));
   const port = await freePortsFrom([7]);
   assert.match(await machine.synod(`namespace create shifted --port ${port}`), RegExp(`:${port + 7}$`, 'm'));
   await machine.synod('namespace delete shifted --yes');
