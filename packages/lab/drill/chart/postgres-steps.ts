@@ -11,6 +11,9 @@ import type { RunningPod } from './running-pod.ts';
 const WORDS = `create table words (word text collate "en-x-icu" primary key);
   insert into words select md5(n::text) from generate_series(1, 1000) n`;
 const NOT_IN_PLAIN_DEBIAN = `set timezone = 'Asia/Calcutta'; create extension pgcrypto; select encrypt('a', 'key', 'bf')`;
+/** From docs/operate/image.md. */
+const DROP_COLUMN_OPTION = `update pg_attribute set attoptions = nullif(array(select o from unnest(attoptions) o where o not like 'pg_attver=%'), '{}')
+  where attoptions::text like '%pg_attver=%'`;
 const STALE_COLLATION = /lacks version .*en-x-icu/;
 
 /** Both builds have PostgreSQL 19, but other C libraries, ICUs and features. */
@@ -22,6 +25,7 @@ export async function leaveNpmBuild(release: Release): Promise<void> {
   await sql(release, 'reindex database');
   await sql(release, 'alter collation "en-x-icu" refresh version');
   await until('the warning ends', async () => !(await warns()), PATIENCE);
+  await sql(release, DROP_COLUMN_OPTION);
   await sql(release, NOT_IN_PLAIN_DEBIAN);
   await sql(release, "select pg_import_system_collations('pg_catalog')");
   await sql(release, 'create table texts (body text compression lz4 collate "de_DE.utf8")');
