@@ -17,7 +17,7 @@ const SYSTEM_FILES =
 const MERGE = `synod_trust() {
   [ -r "$2" ] && [ -r "$SYNOD_CACERT" ] && [ "$2" != "$SYNOD_CACERT" ] || return 0
   synod_dir=\${TMPDIR:-/tmp}/synod-trust-$(id -u)
-  if mkdir -p -m 755 "$synod_dir" && [ -O "$synod_dir" ] && [ ! -L "$synod_dir" ] && synod_new=$(mktemp "$synod_dir/XXXXXX") &&
+  if mkdir -p -m 755 "$synod_dir" && [ -O "$synod_dir" ] && [ ! -L "$synod_dir" ] && synod_new=$(TMPDIR=$synod_dir mktemp) &&
     awk '/-+BEGIN .*CERT/ { pem = ""; sub(/^[^-]*/, "") } { pem = pem $0 ORS } /^-+END .*CERT/ && !seen[pem]++ { printf "%s", pem }' "$SYNOD_CACERT" "$2" >|"$synod_new" &&
     synod_file=$synod_dir/$(cksum <"$synod_new" | tr ' ' -).pem && chmod 644 "$synod_new" && mv -f "$synod_new" "$synod_file"
   then chmod +t "$synod_file" 2>/dev/null || :; export "$1=$synod_file"

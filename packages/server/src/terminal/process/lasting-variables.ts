@@ -16,7 +16,7 @@ const PLAIN = new RegExp(
   ].join('|')})$`,
 );
 const SECRET = /^AWS_(ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN|CONTAINER_\w+)$/;
-/** Such a directory does not outlast a reboot. */
+/** Such a path does not outlast a reboot. A sourced credentials file names merged CAs there. */
 const OF_THIS_BOOT = /^\/(tmp|run)\//;
 
 /** Also takes what an earlier call gave. */
@@ -26,7 +26,7 @@ export function lastingVariables(
   const lasting: Record<string, string | null> = {};
   for (const [name, text] of Object.entries(environment)) {
     if (text === undefined || text === '' || text === MEMBER_RUNTIME.environment[name]) continue;
-    if (name === 'TMPDIR' && OF_THIS_BOOT.test(text ?? '')) continue;
+    if (/^TMPDIR$|_(CERTS|CERT_FILE|BUNDLE)$/.test(name) && OF_THIS_BOOT.test(text ?? '')) continue;
     const hasPassword = /_(PROXY|URL)/i.test(name) && text?.includes('@');
     if (PLAIN.test(name)) lasting[name] = hasPassword ? null : text;
     else if (SECRET.test(name)) lasting[name] = null;
