@@ -68,7 +68,7 @@ export interface CredentialsWanted {
   readonly generation?: number;
 }
 
-interface CredentialsMade {
+export interface CredentialsMade {
   readonly keyId: string;
   readonly text: string;
   readonly authorities?: string;
