@@ -399,9 +399,9 @@ test('T18 a name that both certificates have goes by the rule of the port', () =
 });
 
 test('T18 no part of a hello and no damage to it makes the search for the name throw', async () => {
-  const { promise, resolve } = Promise.withResolvers<Buffer>();
-  connect({ servername: 'a.test', socket: new Duplex({ read() {}, write: resolve }) });
-  const hello = await promise;
+  const hello = await new Promise<Buffer>((write) =>
+    connect({ servername: 'a.test', socket: new Duplex({ read() {}, write }) }),
+  );
   assert.equal(serverNameIn(hello), 'a.test');
   for (let at = 0; at < hello.length; at++) {
     serverNameIn(hello.subarray(0, at));

@@ -56,6 +56,7 @@ export const files: Capability<FileSettings> = {
   },
   managed: {
     isPermanent: true,
+    browserPorts: ['s3', 'webdav'],
     async survey({ synod }) {
       const list: { files: number }[] = JSON.parse(await synod('files', 'ls', '-w', 'json')).buckets;
       const count = list.reduce((sum, { files }) => sum + files, 0);

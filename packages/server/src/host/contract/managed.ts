@@ -5,6 +5,8 @@ export interface ManagedSupport<Settings> {
   readonly isOnByDefault?: true;
   /** It cannot be switched off again. */
   readonly isPermanent?: true;
+  /** Its ports that browsers use too, by their names in `clientCertificates`. */
+  readonly browserPorts?: readonly string[];
   /** The flags that make its ports safe. `secretFile` has a secret of this capability that is the same at every member. */
   flags?(secretFile: string): Record<string, string>;
   /** Installs what this machine lacks, or rejects with a message for the operator. */

@@ -14,6 +14,7 @@ import { pathWithHome } from '../../base/flags/home-path.ts';
 import type { Capability } from '../../host/contract/capability.ts';
 import { type HealthFinding, warning } from '../../host/health.ts';
 import type { MemberConfig } from '../../host/member-config.ts';
+import type { ClientTls } from '../../host/port-tls.ts';
 import { lastingPassphrase, lastingSecret } from '../../services/access-keys/lasting-secret.ts';
 import { clientHabits } from '../config/certificate-ports.ts';
 import type { ConfigSources } from '../config/config-sources.ts';
@@ -103,7 +104,7 @@ export function managedConfig(
   const config = withHomeFiles(
     configOfFlags({ flags, isFromFile: false }, { ...sources, readFile }, warn),
     home,
-    ownerCertificatesOf({ flags: own, sources }),
+    ownerTls(home, { flags: own, sources }),
   );
   return embed?.(config) ?? config;
 }
@@ -165,20 +166,29 @@ export function conflictsOf(given: ManagedStart, settings: ClusterSettings): Hea
 }
 
 /** Lets the member follow a rotation of secrets and a renewal of the owner's certificates without a restart. */
-function withHomeFiles(
-  config: MemberConfig,
-  home: MemberHome,
-  ofOwner: readonly CertificatePaths[],
-): MemberConfig {
+function withHomeFiles(config: MemberConfig, home: MemberHome, ofOwner: ClientTls['ofOwner']): MemberConfig {
   const { clientTls, peerTls } = config;
-  const { clusterKey, clients, members, ownerCopy } = home.files;
-  const ownerFiles = ofOwner.map((_, at) => ownerCopy(at));
+  const { clusterKey, clients, members } = home.files;
   return {
     ...config,
     accessKeyPassphrases: { file: clusterKey, known: home.passphrases },
-    ...(clientTls && { clientTls: { ...clientTls, noticeFile: clients.notice, ownerFiles } }),
+    ...(clientTls && {
+      clientTls: { ...clientTls, noticeFile: clients.notice, ...(ofOwner && { ofOwner }) },
+    }),
     ...(peerTls && { peerTls: { ...peerTls, noticeFile: members.notice } }),
   };
+}
+
+/**
+ * Tokens, agents and credentials files trust only the cluster's CA for the names in its certificate. So only the ports that browsers
+ * use give such a name to the owner's certificate. A wildcard may cover the members' addresses by accident.
+ */
+function ownerTls(home: MemberHome, given: ManagedStart): ClientTls['ofOwner'] {
+  const files = ownerCertificatesOf(given).map((_, at) => home.files.ownerCopy(at));
+  if (files.length === 0) return undefined;
+  const ports = given.sources.capabilities.flatMap(({ managed }) => managed?.browserPorts ?? []);
+  const sharedNames = Object.fromEntries(ports.map((port) => [port, 'furtherUnlessWildcard' as const]));
+  return { files, sharedNames: { ...sharedNames, dashboard: 'further' } };
 }
 
 export function peerUrlOf({ address, basePort }: MemberPlace): string {
