@@ -16,12 +16,10 @@ const NOT_CLIENT =
 const wantsHelp = rest.some((word) => /^(-h|--help)$/.test(word));
 const isMember = command === 'start' || command === 'init' || command === 'join' || command === 'assemble';
 
-const { ETCD_DATA_DIR: dataDirectory, TMPDIR } = process.env;
-if (dataDirectory && !TMPDIR && (!isMember || process.pid === 1)) {
-  const { useSpareTmpdir } = await import('./terminal/process/spare-tmpdir.ts');
-  useSpareTmpdir(dataDirectory, isMember);
+if (process.pid === 1) {
+  if (isMember) (await import('./terminal/process/spare-tmpdir.ts')).clearSpareTmpdir();
+  (await import('./terminal/process/process-one.ts')).restartBelowInit();
 }
-if (process.pid === 1) (await import('./terminal/process/process-one.ts')).restartBelowInit();
 
 if (isMember) {
   const { MEMBER_RUNTIME, restartWith } = await import('./terminal/process/runtime-settings.ts');

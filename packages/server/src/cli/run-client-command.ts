@@ -36,6 +36,7 @@ import { type CommandTable, wholeWord } from './command-table.ts';
 /** Runs a command line that does not begin with the name of another command, and ends the process. */
 export async function runClientProcess(argv: readonly string[]): Promise<void> {
   loadCredentials();
+  if (process.env['ETCD_DATA_DIR']) (await import('../terminal/process/spare-tmpdir.ts')).useSpareTmpdir();
   const line = argv.slice(2);
   const [first] = wordsBesideFlags(line, GLOBAL_FLAGS);
   const word = first === undefined ? undefined : line[first]!;

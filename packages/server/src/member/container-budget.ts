@@ -13,7 +13,7 @@ const KEPT_SHARE = 0.5;
 const WARNING_SHARE = 0.85;
 
 const REMEDY =
-  'Give the container more memory. Or lower `shared_buffers`, `work_mem` or `max_connections` in `--postgres-settings`.';
+  'Give the container more memory, or let the database use less: see "In a container" in docs/operate/load.md.';
 
 interface Sample {
   readonly atMs: number;
@@ -57,7 +57,7 @@ export class ContainerBudget {
     const allBytes = this.least('allBytes');
     // If the others use little, the member's own findings have the right remedy.
     if (allBytes < WARNING_SHARE * limitBytes || this.roomBytes >= limitBytes) return [];
-    const figures = `${bytesText(allBytes)} of ${bytesText(limitBytes)} are used, ${bytesText(this.othersBytes)} of them by PostgreSQL, backups and commands`;
+    const figures = `${bytesText(allBytes)} of ${bytesText(limitBytes)} are used, ${bytesText(this.othersBytes)} of them by the database, backups and commands`;
     return [
       warning(`The container's memory is nearly full, and the system may kill it: ${figures}.`, REMEDY),
     ];

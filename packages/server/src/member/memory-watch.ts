@@ -153,7 +153,7 @@ export class MemoryWatch {
     const { limitBytes } = this;
     const others =
       limitBytes < this.parts.limitBytes
-        ? `, because PostgreSQL, backups and commands use ${bytesText(this.parts.container?.othersBytes ?? 0)} of the container`
+        ? `, because the database, backups and commands use ${bytesText(this.parts.container?.othersBytes ?? 0)} of the container`
         : '';
     const figures = `it uses ${bytesText(this.privateBytes)} of ${bytesText(limitBytes)}${others}`;
     if (this.privateBytes >= WARNING_SHARE * limitBytes) return figures;

@@ -39,7 +39,7 @@ function contained() {
 test('AD8 data that grows beside PostgreSQL stops the writes before the container is full', async () => {
   const { watch, after } = contained();
   assert.equal(await after(40, { member: 300, others: 350 }), '');
-  assert.match(await after(9, { member: 520 }), /nearly full.*because PostgreSQL.* use 350 MiB/);
+  assert.match(await after(9, { member: 520 }), /nearly full.*because the database.* use 350 MiB/);
   assert.ok(!watch.isFull);
   assert.match(await after(9, { member: 620 }), /^The memory is full/);
   assert.equal(await after(40, { others: 30 }), '');
