@@ -26,7 +26,11 @@ export class CertificateChoice {
   /** Returns the same object until a file changes. */
   optionsFor(name: string): SecureContextOptions {
     const { files, sharedNames } = this.further;
-    const candidates = files.flatMap((file) => this.load(file) ?? []);
+    const hasExpired = ({ certificate }: Loaded): number =>
+      Number(certificate.validToDate.getTime() <= Date.now());
+    const candidates = files
+      .flatMap((file) => this.load(file) ?? [])
+      .sort((a, b) => hasExpired(a) - hasExpired(b));
     return chooseFor(name, candidates, this.usualCertificate, sharedNames)?.options ?? this.usual;
   }
 

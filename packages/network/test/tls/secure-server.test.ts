@@ -356,7 +356,13 @@ test(
       const { certificate, key } = owner.issue({ commonName: name, hosts });
       return files.write(name, certificate + key);
     };
-    const further = [write('wildcard', '*.a.test'), '/missing', write('exact', 'b.a.test', 'localhost')];
+    const { certificate, key } = owner.issue({ hosts: ['*.a.test'], notAfter: new Date(Date.now() - 1000) });
+    const further = [
+      files.write('expired', certificate + key),
+      write('wildcard', '*.a.test'),
+      '/missing',
+      write('exact', 'b.a.test', 'localhost'),
+    ];
     const { authority, port, ask } = await world(t, { further: { files: further, sharedNames: 'own' } });
     const shownFor = async (servername: string) => {
       const socket = connect({ host: '127.0.0.1', port, servername, rejectUnauthorized: false }).on(

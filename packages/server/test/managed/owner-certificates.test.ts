@@ -5,6 +5,9 @@ import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { CertificateFolder, type Issued, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
+import { readManagedLine } from '../../src/cli/managed/managed-line.ts';
+import { processSources } from '../../src/cli/member/run-member.ts';
+import { ownerCertificatesOf } from '../../src/member/managed/managed-config.ts';
 import { MemberHome } from '../../src/member/managed/member-home.ts';
 import { OwnerCertificates } from '../../src/member/managed/owner-certificates.ts';
 
@@ -16,7 +19,7 @@ function member(t: TestContext, first: Issued) {
   const folder = new CertificateFolder(t);
   const paths = folder.issued('own', first);
   const home = new MemberHome(dirname(paths.keyFile), [], {} as never);
-  const copy = home.files.ownerCopy(0);
+  const copy = home.files.ownerCopy(paths);
   mkdirSync(dirname(copy));
   const start = (given = [paths]) => new OwnerCertificates(home, given, { info() {}, warn() {} } as never);
   /** Each look is that of a new start. Resolves to what health says. */
@@ -58,6 +61,27 @@ test('MC19: a bad renewal keeps the former certificate, also after a restart', a
   assert.equal(served(), next.certificate + next.key);
 });
 
+test('MC19: a renewal that has lost its intermediate CA keeps the former certificate', async (t) => {
+  const [intermediate, other] = [
+    new TestAuthority('intermediate', authority),
+    new TestAuthority('other', authority),
+  ];
+  const withChain = (by: TestAuthority, chain = ''): Issued => {
+    const { certificate, key } = by.issue({ hosts: ['a.test'] });
+    return { certificate: certificate + chain, key };
+  };
+  const { look } = member(t, withChain(intermediate, intermediate.certificate));
+  assert.equal(await look(), '');
+  for (const chain of ['', other.certificate, authority.certificate])
+    assert.match(
+      await look(withChain(intermediate, chain)),
+      /lacks the certificate of its issuer, CN=intermediate/,
+    );
+  assert.equal(await look(withChain(other, authority.certificate + other.certificate)), '');
+  assert.equal(await look(withChain(authority, authority.certificate)), '');
+  assert.equal(await look(withChain(authority)), '');
+});
+
 test('MC19: files as Windows saves them, or with key and chain together, give the same copy', async (t) => {
   const { certificate, key } = issue();
   const both = `\uFEFFBag Attributes\n${key}${certificate}`.replaceAll('\n', '\r\n');
@@ -76,10 +100,24 @@ test('MC19: health warns before the expiry, and is never a failure', async (t) =
 });
 
 test('MC19: a start without the certificate deletes the copy of its key', async (t) => {
-  const { look, start, copy } = member(t, issue());
+  const { paths, look, start, copy } = member(t, issue());
   await look();
   start().dropFormer();
   assert.ok(existsSync(copy));
-  start([]).dropFormer();
+  start([{ ...paths, certificateFile: '/other.pem' }]).dropFormer();
   assert.ok(!existsSync(copy));
+});
+
+test('the flags for certificates add up, and need a key for each certificate', () => {
+  const sources = { ...processSources([]), environment: {}, workingDirectory: '/w' };
+  const pairsOf = (line: string) =>
+    ownerCertificatesOf(readManagedLine('join', { ...sources, arguments: line.split(' ') }, assert.fail)).map(
+      ({ certificateFile, keyFile }) => `${certificateFile} ${keyFile}`,
+    );
+  assert.deepEqual(pairsOf('--cert-file A --key-file a --cert-file=B,/C --key-file b,c'), [
+    '/w/A /w/a',
+    '/w/B /w/b',
+    '/C /w/c',
+  ]);
+  assert.throws(() => pairsOf('--cert-file A,B --key-file a'), /a key for each certificate/);
 });

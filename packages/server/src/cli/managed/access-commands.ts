@@ -187,7 +187,7 @@ async function warnOfUncertifiedHost(
   const certified = ['localhost', '127.0.0.1', ...hosts];
   if (certified.includes(host) || certified.includes(host.replace(/^[^.]+/, '*'))) return;
   context.terminal.error(
-    `Warning: clients will reject the members' certificates at ${host}. Run: synod config set certificate-hosts '${[...hosts, host]}'\n`,
+    `Warning: clients will reject the members' certificates at ${host}. Start each member with a --cert-file for that name, or run: synod config set certificate-hosts '${[...hosts, host]}'\n`,
   );
 }
 

@@ -99,9 +99,14 @@ export async function joinCluster(line: ManagedLine): Promise<MemberHome> {
     await checkMachine(home, line);
     return created(home);
   }
-  const { consensus, setup, clusterVersion } = (await callWithToken(token, JOIN_CALLS, 'show', {}, tell))
-    .output;
+  const { consensus, setup, clusterVersion, hasOwnerCertificate } = (
+    await callWithToken(token, JOIN_CALLS, 'show', {}, tell)
+  ).output;
   refuseNewerCluster(clusterVersion);
+  if (hasOwnerCertificate && !line.flags.has('cert-file') && !line.flags.has('witness'))
+    tell(
+      'warning: another member serves your own certificate, and this one will not. If clients reach it under that name, start it again with --cert-file and --key-file.',
+    );
   const record = { ...place, consensus, setup, clusterId: token.clusterId, firstStart: {} };
   const { advertisePeerUrls } = await checkMachine(
     new MemberHome(directory, [newPassphrase()], record),

@@ -27,6 +27,8 @@ export function readManagedLine(
   const known = flagsWith(sources.capabilities);
   const options: Record<string, string> = {};
   const startFlags: string[] = [];
+  /** Flags that add up when they are repeated. */
+  const lists: Record<string, string[]> = {};
   const words: string[] = [];
   const rest = [...sources.arguments];
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
@@ -41,11 +43,13 @@ export function readManagedLine(
       inline ??
       ((flag === undefined ? name === AS_COPY : isBoolean(known[flag])) ? 'true' : rest.shift()) ??
       refuse(`flag needs an argument: --${name}`);
-    if (flag !== undefined) startFlags.push(`--${name}=${value}`);
+    if (name === 'cert-file' || name === 'key-file') lists[name] = [...(lists[name] ?? []), value];
+    else if (flag !== undefined) startFlags.push(`--${name}=${value}`);
     else
       options[name] =
         ['with', 'only', 'without'].includes(name) && name in options ? `${options[name]},${value}` : value;
   }
+  startFlags.unshift(...Object.entries(lists).map(([name, values]) => `--${name}=${values.join()}`));
   if (command !== 'join' && words.length > 0)
     refuse(
       `synod ${command} takes only flags. Separate capabilities by commas without spaces, and give a token to \`synod join\`.`,

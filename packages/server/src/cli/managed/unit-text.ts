@@ -87,7 +87,7 @@ function accessWarnings(start: LastStart): string[] {
     const names = denied.filter((path) => paths.includes(path)).join(' and ');
     return names ? [`The unit runs as the user ${start.uid}, who cannot read ${names}. ${remedy}`] : [];
   };
-  const copy = `install -D -m 600 -o ${start.uid} -t /etc/synod/tls "$RENEWED_LINEAGE"/fullchain.pem "$RENEWED_LINEAGE"/privkey.pem`;
+  const copy = `install -D -m 600 -o ${start.uid} -t /etc/synod/tls/"$(basename "$RENEWED_LINEAGE")" "$RENEWED_LINEAGE"/fullchain.pem "$RENEWED_LINEAGE"/privkey.pem`;
   return [
     ...warning(
       program,
@@ -95,7 +95,7 @@ function accessWarnings(start: LastStart): string[] {
     ),
     ...warning(
       certificates,
-      `The member serves the cluster’s certificate instead. Let each renewal copy the files for that user, and name the copies in --cert-file and --key-file. Then run this command again. For certbot:\n\n  --deploy-hook '${copy}'\n`,
+      `The member will miss every renewal. Copy the files for that user now and at each renewal, and name the copies in --cert-file and --key-file. Then run this command again. For certbot:\n\n  --deploy-hook '${copy}'\n`,
     ),
   ];
 }

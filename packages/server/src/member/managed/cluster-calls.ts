@@ -275,7 +275,7 @@ async function createCredentials(
       passphrases: home.passphrases,
     }),
     authorities: setup.clients.trusted.join(''),
-    ownerChain: via === 'agent' ? undefined : ownerChainFor(home, via || home.record.address),
+    ownerChain: ownerChainFor(home, via),
     certificate:
       lifetimeMs > 0
         ? issue(setup.clients, home.passphrases, { commonName: user, lifetimeMs, hosts: [], use: 'client' })

@@ -24,6 +24,8 @@ export interface JoinOffer {
   readonly setup: ClusterSetup;
   /** Undefined: the member runs an earlier release. */
   readonly peers?: readonly Pick<MemberFacts, 'name' | 'peerUrls'>[];
+  /** The member that answers has `--cert-file`. */
+  readonly hasOwnerCertificate?: boolean;
 }
 
 export interface JoinWelcome extends JoinOffer {
@@ -120,7 +122,9 @@ async function takeNameFromObserver(host: Host, name: string): Promise<void> {
 async function offerOf(host: Host): Promise<JoinOffer> {
   const setup = answered(await read(host.service, setupModule, false, (state) => state.setup!));
   const peers = (await membersOf(host.service)).map(({ name, peerUrls }) => ({ name, peerUrls }));
-  return { consensus: host.config.protocol, clusterVersion: host.clusterVersion(), setup, peers };
+  const { protocol: consensus, clientTls } = host.config;
+  const hasOwnerCertificate = clientTls?.ofOwner !== undefined;
+  return { consensus, clusterVersion: host.clusterVersion(), setup, peers, hasOwnerCertificate };
 }
 
 function refusal(text: string): OwnCallError {

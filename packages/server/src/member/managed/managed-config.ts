@@ -184,7 +184,7 @@ function withHomeFiles(config: MemberConfig, home: MemberHome, ofOwner: ClientTl
  * use give such a name to the owner's certificate. A wildcard may cover the members' addresses by accident.
  */
 function ownerTls(home: MemberHome, given: ManagedStart): ClientTls['ofOwner'] {
-  const files = ownerCertificatesOf(given).map((_, at) => home.files.ownerCopy(at));
+  const files = ownerCertificatesOf(given).map(home.files.ownerCopy);
   if (files.length === 0) return undefined;
   const ports = given.sources.capabilities.flatMap(({ managed }) => managed?.browserPorts ?? []);
   const sharedNames = Object.fromEntries(ports.map((port) => [port, 'furtherUnlessWildcard' as const]));

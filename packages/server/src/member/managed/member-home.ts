@@ -1,5 +1,6 @@
 /** The files that a managed member has in its data directory beside its data. With them it starts without flags and without a quorum. */
 
+import { hash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ProtocolName } from '@synod/consensus';
@@ -7,6 +8,7 @@ import type { StartProof } from '@synod/coordination/control/managed/restart-tur
 import type { ClusterSetup } from '@synod/coordination/setup/setup-module.ts';
 import { fromLaterRelease } from '@synod/coordination/state/later-release.ts';
 import { makeDirectory, writeWhole } from '@synod/network/files/durable-files.ts';
+import type { CertificatePaths } from '@synod/network/tls/tls-config.ts';
 import { refuse } from '../../base/flags/config-problem.ts';
 import { passphrasesIn } from '../../base/flags/passphrase-file.ts';
 
@@ -56,8 +58,9 @@ export function homeFiles(directory: string) {
       own: join(directory, 'tls', 'server.pem'),
       notice: join(directory, 'tls', 'notice.json'),
     },
-    /** Of the owner's certificate at this place in `--cert-file`. */
-    ownerCopy: (at: number) => join(directory, 'tls', `owner-${at}.pem`),
+    /** Of a certificate in `--cert-file`, with its key. */
+    ownerCopy: ({ certificateFile }: CertificatePaths) =>
+      join(directory, 'tls', `owner-${hash('sha256', certificateFile).slice(0, 16)}.pem`),
     members: {
       authority: join(directory, 'tls', 'peer-authority.pem'),
       own: join(directory, 'tls', 'peer.pem'),

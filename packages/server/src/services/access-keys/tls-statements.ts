@@ -60,7 +60,7 @@ export function tlsVersionOf({ socket, headers }: IncomingMessage): number {
 
 /** The text of a refusal. @param owner as in `the bucket photos` */
 export function tlsRefusal(owner: string, { versionMin }: TlsStatement): string {
-  return `The policy of ${owner} denies this request without TLS ${versionMin} or later. Use an https:// address, also between a proxy and the member, or change the policy.`;
+  return `The policy of ${owner} denies this request without TLS ${versionMin} or later. Use an https:// address and a client with that version, also between a proxy and the member. Or change the policy.`;
 }
 
 /** A statement denies a request that meets all its conditions. So the most lenient one decides. */
