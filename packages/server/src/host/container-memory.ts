@@ -8,10 +8,13 @@ export interface ContainerMemory {
   usedBytes(): number | undefined;
 }
 
-/** Undefined: only the machine limits this process. */
-export function containerMemory(): ContainerMemory | undefined {
+/**
+ * Undefined: only the machine limits this process.
+ * @param givenBytes `--memory-limit`. Node also reports a soft limit, and an operator who gives more knows better.
+ */
+export function containerMemory(givenBytes = 0): ContainerMemory | undefined {
   const limitBytes = process.constrainedMemory();
-  if (!(limitBytes > 0 && limitBytes < totalmem())) return undefined;
+  if (!(limitBytes > 0 && limitBytes >= givenBytes && limitBytes < totalmem())) return undefined;
   const paths = statisticsPaths(read('/proc/self/cgroup'));
   return { limitBytes, usedBytes: () => usedBytesIn(paths.map(read).find(Boolean) ?? '') };
 }

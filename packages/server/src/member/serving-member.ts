@@ -256,7 +256,7 @@ export class ServingMember {
   private watchMemory(): MemoryWatch | undefined {
     const { config, tuning, log, metrics } = this.parts;
     if (!tuning.ownsProcess && config.memoryBytesMax === undefined) return undefined;
-    const container = tuning.ownsProcess ? containerMemory() : undefined;
+    const container = tuning.ownsProcess ? containerMemory(config.memoryBytesMax) : undefined;
     const watch = new MemoryWatch({
       limitBytes: memoryLimitOf(config),
       container: container && new ContainerBudget(container),

@@ -128,7 +128,8 @@ export class Postgres implements RunningCapability {
       () => this.running?.router.supervisor,
       () => this.sessions.size,
     );
-    this.host.checks.ofMember.push(() => bufferFindings(this.settings.parameters, systemMemoryBytes()));
+    const memoryBytes = () => Math.max(systemMemoryBytes(), this.host.config.memoryBytesMax ?? 0);
+    this.host.checks.ofMember.push(() => bufferFindings(this.settings.parameters, memoryBytes()));
     this.passwords.follow();
     this.hold.follow(() => this.running?.router.supervisor.parts.archive);
     this.host.follow(setupModule, (state) => {
