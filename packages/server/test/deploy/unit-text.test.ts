@@ -25,7 +25,7 @@ test('the unit has the variables of the last start, but no secret is written any
   const directory = temporaryDirectory(t);
   t.mock.property(process, 'env', {
     ...{ PATH: '/opt/pg 17/bin:tools:/usr/bin', LD_LIBRARY_PATH: '/opt/100%', AWS_REGION: 'eu-west-1' },
-    ...{ AWS_SECRET_ACCESS_KEY: 'hidden', HTTPS_PROXY: 'http://op:hidden@proxy', SYNOD_PASSWORD: 'hidden' },
+    ...{ AWS_SECRET_ACCESS_KEY: 'hidden', HTTPS_PROXY: 'http://op:hidden@proxy', SYNOD_PASSWORD: 'hidden2' },
     ...{ TERM: 'xterm', TMPDIR: '/run/user/1000', MALLOC_ARENA_MAX: '2' },
   });
   noteStart(directory, { command: 'join', flags: [] }, assert.fail);
@@ -47,6 +47,14 @@ test('the unit has the variables of the last start, but no secret is written any
     const other = unit(start, sources);
     assert.doesNotMatch(other.text + other.said, /AWS_|PROXY/);
   }
+});
+
+test('the unit has neither the AWS variables nor the merged CAs of a sourced credentials file', () => {
+  const environment = {
+    ...{ SYNOD_PASSWORD: 'own', AWS_SECRET_ACCESS_KEY: 'own', AWS_ENDPOINT_URL_S3: 'https://m1:2387' },
+    SSL_CERT_FILE: '/tmp/synod-trust-0/1.pem',
+  };
+  assert.doesNotMatch(unit({ environment }, { settings: TO_S3 }).text, /AWS_|SSL_/);
 });
 
 test('a line break in a variable stays in its line', () => {

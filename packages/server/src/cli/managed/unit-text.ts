@@ -118,7 +118,7 @@ Requires=sysinit.target
 Conflicts=shutdown.target
 Before=shutdown.target
 Wants=network-online.target
-After=sysinit.target basic.target network-online.target remote-fs.target
+After=sysinit.target basic.target network-online.target
 ${mounts}StartLimitIntervalSec=0
 
 [Service]

@@ -24,9 +24,12 @@ export function lastingVariables(
   environment: Readonly<Record<string, string | null | undefined>>,
 ): LastingVariables {
   const lasting: Record<string, string | null> = {};
+  // A sourced credentials file leads AWS's clients to the cluster, which must not get its own backups.
+  const isOfClient = environment['SYNOD_PASSWORD'] === (environment['AWS_SECRET_ACCESS_KEY'] ?? '');
   for (const [name, text] of Object.entries(environment)) {
     if (text === undefined || text === '' || text === MEMBER_RUNTIME.environment[name]) continue;
     if (/^TMPDIR$|_(CERTS|CERT_FILE|BUNDLE)$/.test(name) && OF_THIS_BOOT.test(text ?? '')) continue;
+    if (isOfClient && name.startsWith('AWS_')) continue;
     const hasPassword = /_(PROXY|URL)/i.test(name) && text?.includes('@');
     if (PLAIN.test(name)) lasting[name] = hasPassword ? null : text;
     else if (SECRET.test(name)) lasting[name] = null;
