@@ -8,7 +8,8 @@ import { S3Request } from '../../../src/capabilities/files/s3/wire/s3-request.ts
 import type { Fields } from './door-client.ts';
 import { MODEL } from './s3-model.ts';
 
-const SDK = { authorization: 'AWS4-HMAC-SHA256' };
+const SIGNED = { authorization: 'AWS4-HMAC-SHA256' };
+const SDK = { ...SIGNED, 'amz-sdk-invocation-id': '1' };
 
 function routeOf(line: string, headers: Fields = {}): string {
   const [method, url] = line.split(' ');
@@ -40,9 +41,9 @@ test("an operation that Amazon adds later is refused, and so are MinIO's", () =>
     'DELETE /bucket?future=2',
     'PUT /bucket/key?tagging&future',
     'GET /bucket?replication-metrics=2',
-    'GET /bucket/key?lambdaArn=a',
   ])
     assert.equal(routeOf(line, SDK), 'NotImplemented', line);
+  assert.equal(routeOf('GET /bucket/key?lambdaArn=a', SIGNED), 'NotImplemented');
   for (const header of ['x-amz-rename-source', 'x-amz-future-source'])
     assert.equal(routeOf('PUT /bucket/key', { [header]: 'other' }), 'NotImplemented', header);
 });
@@ -50,6 +51,7 @@ test("an operation that Amazon adds later is refused, and so are MinIO's", () =>
 test('the parameters that pages and clients add select nothing', () => {
   for (const [line, name, headers] of [
     ['GET /bucket/font.eot?', 'GetObject'],
+    ['GET /bucket/font.woff2?dd670306&utm_term=', 'GetObject', SIGNED],
     ['GET /bucket/logo.png?1712&part&events=a&x-id=a', 'GetObject'],
     ['PUT /bucket/key?Content-Type=a&upload=7', 'PutObject'],
     ['DELETE /bucket/key?AWSAccessKeyId=a&Expires=1&Signature=b', 'DeleteObject'],

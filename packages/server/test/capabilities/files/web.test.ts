@@ -370,7 +370,9 @@ test("what Synod lacks of Amazon's model is refused as not implemented, and chan
     ['PUT /a--x-s3', '501 NotImplemented', {}, directory],
     ['GET /v20180820/tags/a', '501 NotImplemented', { 'x-amz-account-id': '0' }],
     ['PUT /bucket/key', '501 NotImplemented', { 'x-amz-meta-snowball-auto-extract': 'true' }],
+    ['PUT /bucket/key/below', 200],
     ['DELETE /bucket/key', '501 NotImplemented', { 'x-minio-force-delete': 'true' }],
+    ['DELETE /bucket/key/below', 204, { 'x-minio-force-delete': 'true' }],
   ]);
   assert.equal(await root.text('/bucket/key'), 'data');
 });

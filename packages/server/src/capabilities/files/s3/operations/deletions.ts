@@ -13,9 +13,7 @@ import { notImplemented, s3ErrorOf } from '../wire/s3-error.ts';
 import { documentOf, type S3Call, writeCondition } from './s3-call.ts';
 
 export async function deleteObject({ files, place, request, exchange }: S3Call): Promise<void> {
-  // MinIO then deletes all versions, and everything below the key.
-  if (request.headers.get('x-minio-force-delete') === 'true')
-    throw notImplemented('the header x-minio-force-delete. Use `synod files purge`');
+  if (request.headers.get('x-minio-force-delete') === 'true') await refuseWideDeletion(files, place);
   const removal = { key: place.key, versionId: request.versionId, ...writeCondition(request) };
   const removed = present(
     (await files.change('remove', { bucket: place.bucket, files: [removal] }))[0],
@@ -94,4 +92,12 @@ function nameOf({ key, versionId }: FileRemoval): XmlFields {
 
 function refusalOf({ outcome }: FileRemoved): FileRefusal | undefined {
   return outcome === 'conditionFailed' || outcome === 'locked' ? new FileRefusal(outcome) : undefined;
+}
+
+/** For a forced deletion, MinIO also deletes all versions, and everything below the key. Many programs force that of a single object. */
+async function refuseWideDeletion(files: S3Call['files'], { bucket, key }: S3Call['place']): Promise<void> {
+  const { versioning } = await files.ask('bucket', { bucket });
+  const { entries } = await files.ask('list', { bucket, prefix: key.replace(/\/?$/, '/'), limit: 2 });
+  if (versioning !== 'off' || entries.some((entry) => entry.key !== key))
+    throw notImplemented('x-minio-force-delete for a folder or for versions. Use `synod files purge`');
 }

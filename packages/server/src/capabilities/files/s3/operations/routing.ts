@@ -11,11 +11,11 @@ const SELECTORS = new Set([
   ...[...OPERATIONS.keys()]
     .flatMap((route) => route.split(' ').slice(2, 3))
     .filter((word) => word !== 'copy'),
-  ...`abac analytics annotation default-storage-class intelligent-tiering inventory legal-hold metadataConfiguration
+  ...`abac analytics annotation default-storage-class intelligent-tiering inventory lambdaArn legal-hold metadataConfiguration
     metadataTable metrics restore retention select session torrent`.split(/\s+/),
 ]);
 /** MinIO's. They have values, and a link to an object may use the same words for something else. */
-const MINIO_SELECTORS = /^(lambdaArn|replication-[\w-]+)$/;
+const MINIO_SELECTORS = /^replication-[\w-]+$/;
 /** The parameters of the operations that Synod has, and of links. */
 const ARGUMENTS =
   /^(x-.*|response-.*|versionId|partNumber|prefix|delimiter|encoding-type|fetch-owner|start-after|continuation-token|bucket-region|max-(keys|uploads|parts|buckets)|((key|version-id|upload-id|part-number)-)?marker|AWSAccessKeyId|Signature|Expires)$/i;
@@ -62,8 +62,8 @@ function selects(request: S3Request, name: string): boolean {
   return method === 'DELETE' || (method !== 'GET' && method !== 'HEAD' && headers.has('authorization'));
 }
 
-/** A download that no SDK has sent. Pages add any parameter to its link, as in `font.eot?` or `logo.png?1712`. */
+/** A download that no SDK has sent. Pages add any parameter to its link, as in `logo.png?1712`, and a proxy may sign it. */
 function isPlainRead({ method, headers, place, query }: S3Request): boolean {
   const isRead = method === 'GET' || method === 'HEAD';
-  return isRead && place.key !== '' && !headers.has('authorization') && !query.has('uploadId');
+  return isRead && place.key !== '' && !headers.has('amz-sdk-invocation-id') && !query.has('uploadId');
 }
