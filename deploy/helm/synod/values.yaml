@@ -1,5 +1,5 @@
 # docs/operate/kubernetes.md explains these values. A value that you leave empty has its default.
-# Only in resources and podSecurityContext, null removes the default.
+# Only in resources, podSecurityContext and onePerNode, null removes the default.
 
 # The number of members, from 1 to 7. 0 stops the cluster, and keeps its members and data.
 replicas: 3

@@ -16,6 +16,8 @@ Templates cannot read values.yaml, so files/defaults.json is a generated copy.
 {{- if and (not (kindIs "string" $tag)) (contains "." (toJson $tag)) }}
   {{- fail (printf "image.tag is the number %v, and YAML drops a number's last zeros. Put the tag in quotation marks." $tag) }}
 {{- end }}
+{{- /* Earlier charts read null as false. Pods that share a node must not wait for another. */}}
+{{- $_ := set .Values "onePerNode" (.Values.onePerNode | default false) }}
 {{- include "synod.fill" (list .Values $defaults) }}
 {{- /* `global` belongs to the parent chart. */}}
 {{- range $key, $_ := omit $defaults "settings" "uncheckedSettings" "extraObjects" }}
@@ -57,7 +59,7 @@ Templates cannot read values.yaml, so files/defaults.json is a generated copy.
   {{- $_ := unset $map $key }}
 {{- else if kindIs "map" $value }}
   {{- range $inner, $item := $value }}
-    {{- if and (regexMatch "([lL]abels|[aA]nnotations|Attributes|^nodeSelector)$" $key) (not (kindIs "invalid" $item)) }}
+    {{- if and (regexMatch "([lL]abels|[aA]nnotations|Attributes|^nodeSelector|^options)$" $key) (not (kindIs "invalid" $item)) }}
       {{- $_ := set $value $inner (include "synod.text" $item) }}
     {{- else }}
       {{- include "synod.retype" (list $value $inner) }}

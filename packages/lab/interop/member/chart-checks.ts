@@ -34,10 +34,11 @@ for (const [title, [written, plain]] of Object.entries(SPELLINGS))
   test(`the chart takes ${title}`, async () => assert.equal(await render(written), await render(plain)));
 
 test('a value that is left empty has its default', async () => {
-  const { resources, podSecurityContext, ...others } = DEFAULTS;
+  const { resources, podSecurityContext, onePerNode, ...others } = DEFAULTS;
   const expected = await render({});
   for (const depth of [1, 2, 3]) assert.equal(await render(emptied(others, depth)), expected);
   await assertAccepted(await render(emptied(DEFAULTS, 1)));
+  assert.equal(await render({ onePerNode: null }), await render({ onePerNode: false }));
 });
 
 test('two aliases of the chart in a parent chart keep apart', async () => {
