@@ -109,7 +109,10 @@ for mode in "error", "append": write_deltalake("s3://shop/orders", Table.from_py
 
   assert.match(await run(`synod put shop/a 1; psql -Atc 'select 42'`), /^OK\n42$/);
   const identity = `python3 -c 'import boto3; print(boto3.client("sts").get_caller_identity()["Arn"])'`;
-  assert.match(await run(identity), /shop$/);
+  assert.match(
+    await run(load.startsWith('.') ? identity : `AWS_ENDPOINT_URL_STS=$AWS_ENDPOINT_URL_S3 ${identity}`),
+    /shop$/,
+  );
   // The public name stands for any server of a public CA, such as Amazon's.
   for (const variable of ['AWS_CA_BUNDLE', 'SSL_CERT_FILE'])
     await run(`curl -sSf --cacert "\${${variable}-root.pem}" https://${NAME}:2387/minio/health/live`);

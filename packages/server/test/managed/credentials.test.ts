@@ -56,6 +56,15 @@ test('sh gets a DATABASE_URL without a path, and is told of a missing CA file', 
   assert.match(stderr, /CA file \/my files\/ca.pem is missing/);
 });
 
+test("a program with a role at Amazon keeps Amazon's STS", () => {
+  const endpointWith = (before: string) =>
+    spawnSync('sh', ['-c', `${before}\n${textOf({})}printf %s "$AWS_ENDPOINT_URL_STS"`], { encoding: 'utf8' })
+      .stdout;
+  assert.match(endpointWith('unset AWS_ROLE_ARN'), /^https:\/\/a:238[67]$/);
+  assert.equal(endpointWith('AWS_ROLE_ARN=arn'), '');
+  assert.doesNotMatch(textOf({ format: 'plain' }), /STS/);
+});
+
 test('with --via, the addresses are those of the agent or the load balancer', () => {
   const names = ['ETCDCTL_ENDPOINTS', 'AWS_ENDPOINT_URL_S3', 'CONSUL_HTTP_ADDR', 'PGPORT'];
   assert.deepEqual(valuesOf({ via: 'agent' }, ...names), [

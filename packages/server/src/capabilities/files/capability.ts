@@ -2,7 +2,7 @@
 
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import type { Capability } from '../../host/contract/capability.ts';
-import { signingVariables } from '../../host/contract/managed.ts';
+import { identityVariables, signingVariables } from '../../host/contract/managed.ts';
 import { commandsOf } from '../../terminal/commands/client-command.ts';
 import type { FileSettings } from './doors/door-config.ts';
 import { configureFiles, FILE_FLAGS } from './flags.ts';
@@ -65,7 +65,7 @@ export const files: Capability<FileSettings> = {
     variables: (given) => ({
       ...signingVariables(given, given.settings['s3-region'] || FILE_FLAGS['s3-region'].default),
       AWS_ENDPOINT_URL_S3: `https://${given.addresses('s3', 8587)[0]}`,
-      AWS_ENDPOINT_URL_STS: `https://${given.addresses('s3', 8587)[0]}`,
+      ...identityVariables(given, given.addresses('s3', 8587)),
       WEBDAV_URL: `https://${given.addresses('webdav', 8588)[0]}`,
     }),
   },

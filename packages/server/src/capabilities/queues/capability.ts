@@ -2,7 +2,7 @@
 
 import { counted } from '@synod/dashboard/text/quantities.ts';
 import type { Capability } from '../../host/contract/capability.ts';
-import { signingVariables } from '../../host/contract/managed.ts';
+import { identityVariables, signingVariables } from '../../host/contract/managed.ts';
 import { commandsOf } from '../../terminal/commands/client-command.ts';
 import { configureQueues, QUEUE_FLAGS } from './flags.ts';
 import type { SqsSettings } from './model/settings.ts';
@@ -69,7 +69,7 @@ export const queues: Capability<SqsSettings> = {
       ...signingVariables(given, given.settings['sqs-region'] || QUEUE_FLAGS['sqs-region'].default),
       AWS_ENDPOINT_URL_SQS: `https://${given.addresses('queues', 8586)[0]}`,
       AWS_ENDPOINT_URL_SNS: `https://${given.addresses('queues', 8586)[0]}`,
-      AWS_ENDPOINT_URL_STS: `https://${given.addresses('queues', 8586)[0]}`,
+      ...identityVariables(given, given.addresses('queues', 8586)),
     }),
   },
   dashboard: async (host) => (await import('./dashboard-calls.ts')).dashboardPart(host),

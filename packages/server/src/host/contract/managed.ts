@@ -75,3 +75,11 @@ export function signingVariables(
     AWS_CA_BUNDLE: authorityFile,
   };
 }
+
+/** An application may need Amazon's STS for its role there. Only a shell can see that, so the plain format leaves STS alone. */
+export function identityVariables(
+  { format }: ClientCredentials,
+  [address]: readonly string[],
+): Record<string, string> {
+  return format === 'shell' ? { AWS_ENDPOINT_URL_STS: `https://${address}` } : {};
+}

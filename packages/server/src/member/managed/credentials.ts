@@ -60,6 +60,8 @@ case $SYNOD_USER in *[[:cntrl:]]) echo 'Save this credentials file with Unix lin
 else
   echo "The CA file $SYNOD_CACERT is missing. Copy this credentials file there, or source it in bash or zsh." >&2
 fi
+# A role at Amazon needs Amazon's STS.
+[ -z "\${AWS_ROLE_ARN-}" ] || unset AWS_ENDPOINT_URL_STS
 ${keepFormerTrust(paths.includes('AWS_CA_BUNDLE'))}${capabilities.map(({ managed }) => managed?.shellLines ?? '').join('')}`;
 }
 

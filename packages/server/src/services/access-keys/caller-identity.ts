@@ -13,7 +13,7 @@ export function stsActionIn(fields: string): string | undefined {
 }
 
 export function stsRefusal(action: string): string {
-  return `Synod does not implement the action "${action}" of STS, only ${STS_ACTION}. \`synod access-key add USER\` makes credentials.`;
+  return `Synod does not implement the action "${action}" of STS, only ${STS_ACTION}. \`synod access-key add USER\` makes credentials. For a role at Amazon, unset AWS_ENDPOINT_URL_STS.`;
 }
 
 /** @param user undefined or empty if the cluster checks no signatures */
