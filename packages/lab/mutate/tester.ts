@@ -53,11 +53,11 @@ export class Tester {
     const { promise, resolve, reject } = Promise.withResolvers<Answer>();
     const ended = (): void => reject(new Error('a test never ended, or took too much memory'));
     const timer = setTimeout(ended, limitMs);
-    const watch = setInterval(
-      () =>
-        thread.getHeapStatistics().then((heap) => heap.external_memory > BUFFER_BYTES_MAX && ended(), ended),
-      WATCH_MS,
-    );
+    const watch = setInterval(async () => {
+      // A thread that is still starting has no statistics. One that has ended sends 'exit'.
+      const heap = await thread.getHeapStatistics().catch(() => undefined);
+      if (heap !== undefined && heap.external_memory > BUFFER_BYTES_MAX) ended();
+    }, WATCH_MS);
     thread.on('message', resolve).on('error', reject).on('exit', ended).postMessage(job);
     try {
       return await promise;
