@@ -13,14 +13,23 @@ export function withHome(flag: string, text: string): string {
 /** A path that exists as it is written stays so: earlier releases put their data into a directory named `~`. @throws ConfigFailure */
 export function pathWithHome(path: string): string {
   if (!/^~(\/|$)/.test(path) || existsSync(path)) return path;
-  try {
-    return homedir() + path.slice(1);
-  } catch {
+  const home = homeDirectory();
+  if (home === undefined)
     refuse(`${path} begins with ~, and this user has no home directory. Give the whole path.`);
-  }
+  return home + path.slice(1);
 }
 
 /** Of a managed member or an agent. It does not depend on the working directory, so that the same command finds it again. */
 export function usualDirectory(name: 'data' | 'agent'): string {
-  return process.getuid?.() === 0 ? `/var/lib/synod/${name}` : pathWithHome(`~/.local/state/synod/${name}`);
+  const hasOwnPlace = process.getuid?.() !== 0 && homeDirectory() !== undefined;
+  return hasOwnPlace ? pathWithHome(`~/.local/state/synod/${name}`) : `/var/lib/synod/${name}`;
+}
+
+function homeDirectory(): string | undefined {
+  try {
+    return homedir();
+  } catch {
+    // A container may run under a user ID that has no name.
+    return undefined;
+  }
 }

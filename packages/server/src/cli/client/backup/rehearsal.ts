@@ -144,7 +144,10 @@ class Copy {
     const script = '. "$0" && exec "$1" -p "JSON.stringify(process.env)"';
     const { admin } = homeFiles(this.directory);
     const variables = JSON.parse(
-      await run('/bin/sh', ['-c', script, admin, process.execPath], { PATH: this.order.environment['PATH'] }),
+      await run('/bin/sh', ['-c', script, admin, process.execPath], {
+        PATH: this.order.environment['PATH'],
+        TMPDIR: this.scratch.path,
+      }),
     );
     return {
       variables,
