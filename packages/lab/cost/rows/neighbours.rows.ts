@@ -1,8 +1,9 @@
 /** One client's ordinary work neither fails nor delays that of another. Time is simulated where it matters. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { EventEmitter, once } from 'node:events';
 import { type AddressInfo, connect, Socket } from 'node:net';
 import { mock } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { TLSSocket } from 'node:tls';
 import {
   type CatalogueCommand,
@@ -84,6 +85,7 @@ export const ROWS: readonly CostRow[] = [
       );
       meter.after(() => timers.mock.restore());
       const own = new CertificateFolder(meter).issued('server', new TestAuthority().issue());
+      const refusals = new EventEmitter();
       const { server, abandonHandshakes } = createSecureServer({
         config: {
           own,
@@ -94,7 +96,7 @@ export const ROWS: readonly CostRow[] = [
         },
         protocols: [],
         onSocket() {},
-        onRefused() {},
+        onRefused: () => void refusals.emit('refusal'),
       });
       meter.after(() => [abandonHandshakes(), server.close()]);
       await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -104,7 +106,9 @@ export const ROWS: readonly CostRow[] = [
           .on('error', () => {})
           .resume()
           .write('ruok');
-        const [, socket] = await once(server, 'tlsClientError');
+        const [[socket]] = await Promise.all([once(server, 'connection'), once(refusals, 'refusal')]);
+        await setImmediate();
+        await setImmediate();
         if (!socket.destroyed) open++;
       }
       meter.note('sockets left open', open);
