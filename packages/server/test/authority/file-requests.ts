@@ -112,7 +112,7 @@ export async function s3Surface(member: GuardedMember): Promise<Surface> {
       const headers = {
         ...(call.endsWith('copy') && { 'x-amz-copy-source': `${bucket}/${SECRET}` }),
         ...(method === 'OPTIONS' && { origin: 'https://page.test', 'access-control-request-method': 'GET' }),
-        'x-amz-rename-source': SECRET,
+        ...(selector === 'renameObject' && { 'x-amz-rename-source': SECRET }),
         'x-amz-object-attributes': 'ETag',
       };
       const body = BODIES[call] ?? (method === 'PUT' ? SETTINGS[selector]?.('new') : '');
