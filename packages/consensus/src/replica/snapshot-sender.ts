@@ -8,6 +8,7 @@
 import type { SnapshotMeta } from '../core/effects.ts';
 import type { Clock, Disk, ImageStreams, PartialImages, StateImage } from '../core/ports.ts';
 import { DiskFailure } from '../journal/journal-error.ts';
+import { assert } from '../vocabulary/assert.ts';
 import { type GroupNumber, type LogIndex, type MemberId, NO_INDEX } from '../vocabulary/numbers.ts';
 import type { DiskRoom } from './disk-room.ts';
 import {
@@ -377,6 +378,7 @@ export class SnapshotSender {
   }
 
   private assign(transfer: Transfer, file: SnapshotFile): void {
+    assert((transfer.file ?? file) === file, 'a transfer keeps its file');
     if (transfer.file === undefined) transfer.offeredAtMs = this.ports.clock.nowMs();
     transfer.file = file;
     // After an early offer, this one only tells the size. The chunks under way still count.
@@ -403,8 +405,11 @@ export class SnapshotSender {
     }
     if (this.file?.path === path) this.file = undefined;
     const file = this.newFile(meta);
+    // The transfer may have got a stream meanwhile, as when the cluster version has risen.
     const isWanted = (): boolean =>
-      this.transfers.get(transfer.to) === transfer && meta.index >= transfer.atLeast;
+      this.transfers.get(transfer.to) === transfer &&
+      meta.index >= transfer.atLeast &&
+      (transfer.file ?? file) === file;
     const startedMs = this.ports.clock.nowMs();
     const production = new SnapshotProduction(this.ports, image, meta, (result, written) => {
       this.making = undefined;

@@ -82,6 +82,7 @@ class Bench {
   /** Thrown by every image. */
   error: Error | undefined;
   captures = 0;
+  openImages = 0;
   produced = 0;
   expired = 0;
   readonly failures: string[] = [];
@@ -129,6 +130,7 @@ class Bench {
 
   image(pieces = this.pieces): StateImage {
     let taken = 0;
+    this.openImages++;
     return {
       index: logIndex(this.index),
       next: () => {
@@ -136,7 +138,7 @@ class Bench {
         return taken++ < pieces ? new Uint8Array(SNAPSHOT_MESSAGE_BYTES) : undefined;
       },
       heldBytes: () => this.heldBytes,
-      close() {},
+      close: () => void this.openImages--,
     };
   }
 
@@ -256,6 +258,19 @@ test('the second offer of a stream tells its size, also if the last piece fills 
   const bench = new Bench({ streams: STREAMS }).with({ pieces: 1 }).start().answer('receiving');
   bench.settle(() => bench.sent.length > 10);
   assert.equal(bench.lastOffer().sizeBytes, SNAPSHOT_MESSAGE_BYTES);
+});
+
+test('a file that is finished late does not replace the stream that has begun meanwhile', () => {
+  for (const pieces of [1, 12]) {
+    let areAgreed = false;
+    const bench = new Bench({ streams: { ...STREAMS, areAgreed: () => areAgreed } }).with({ pieces }).start();
+    areAgreed = true;
+    bench.sender.tick();
+    const stream = bench.lastOffer().file;
+    bench.settle().answer('receiving').settle().answer('installed');
+    assert.equal(bench.openImages, 0, 'an open image keeps the store from reusing pages, and from closing');
+    for (const { message } of bench.sent) assert.deepEqual('file' in message && message.file, stream);
+  }
 });
 
 test('a stream waits until the state can be captured', () => {
