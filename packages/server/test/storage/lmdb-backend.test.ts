@@ -233,3 +233,14 @@ test('a received store has full pages and a checksum, and counts as missing once
     await second.close();
   }
 });
+
+test('a store closes while commits wait for their turn', async () => {
+  const { backend, dispose } = subjectIn(mkdtempSync(join(tmpdir(), 'synod-lmdb-')));
+  const ended: number[] = [];
+  for (const number of [1, 2]) {
+    backend.put(TABLE.revisions, Uint8Array.of(number), Uint8Array.of(number));
+    backend.commit(() => ended.push(number));
+  }
+  await dispose();
+  assert.deepEqual(ended, [1]);
+});

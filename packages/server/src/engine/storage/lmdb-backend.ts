@@ -259,7 +259,7 @@ export class LmdbBackend implements Backend {
 
   /** Writes sealed overlays one after the other. Only one call runs at a time. */
   private writeSealed(): void {
-    if (this.copying !== undefined || this.sealed.length === 0) return;
+    if (this.closed || this.copying !== undefined || this.sealed.length === 0) return;
     this.writing ??= this.writeAllSealed().finally(() => {
       this.writing = undefined;
       // Requested since the last one ended.
