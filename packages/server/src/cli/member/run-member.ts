@@ -109,7 +109,8 @@ export async function runMember(
 /** `process.exit` would wait for the thread that hangs. */
 function giveUpStopping(log: Log): void {
   log.error(
-    `has not stopped within ${STOP_MS_MAX / 1000} s, and ends at once. Nothing acknowledged is lost. Check its disk`,
+    `has not stopped within ${STOP_MS_MAX / 1000} s, and ends at once. Nothing acknowledged is lost. Check its disk. If the disk is sound, report this line`,
+    { 'waits-for': [...new Set(process.getActiveResourcesInfo())] },
   );
   setTimeout(() => process.kill(process.pid, 'SIGKILL'), LAST_LINE_MS);
 }
