@@ -16,8 +16,12 @@ export function serverNameIn(hello: Buffer): string | undefined {
   for (let at = extensionsAt + 2; at + 2 <= hello.length; at = after(at + 2, 2)) {
     if (hello.readUInt16BE(at) !== SERVER_NAME_EXTENSION) continue;
     // type u16 · length u16 · length of the list u16 · kind of name u8 · length u16 · name
-    const name = hello.toString('latin1', at + 9, after(at + 7, 2));
-    return HOST_NAME.test(name) ? name.replace(/\.$/, '') : undefined;
+    return hostNameOf(hello.toString('latin1', at + 9, after(at + 7, 2)));
   }
   return undefined;
+}
+
+/** Undefined: the client has sent text that is no host name. */
+export function hostNameOf(serverName: string): string | undefined {
+  return HOST_NAME.test(serverName) ? serverName.replace(/\.$/, '') : undefined;
 }

@@ -1,7 +1,7 @@
 /** Credentials, certificates, the unit and a restore, at a managed cluster of one. */
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import {
@@ -72,6 +72,7 @@ test('a managed cluster of one', async (t) => {
     rehearsal(t, machine),
   );
   await t.test('a restore keeps settings and credentials', () => restore(t, machine));
+  await t.test('T19: health names a certificate that clients miss', () => forgottenName(machine));
 });
 
 test('a restore turns a cluster of synod start into a managed one', async (t) => {
@@ -368,4 +369,26 @@ async function restore(t: TestContext, machine: ManagedMachine): Promise<void> {
     );
     assert.match(await machine.synod('config list'), /synod\.example\.com[\s\S]*files/);
   }
+}
+
+/** The restore has left the owner's certificate behind. The port of S3 has a process of its own. */
+async function forgottenName(machine: ManagedMachine): Promise<void> {
+  const health = async (): Promise<string> => (await machine.attempt('health')).stdout;
+  const visit = async (name: string, offset: number): Promise<string> => {
+    const port = machine.port + offset;
+    const flags = ['-s', '--noproxy', '*', '--resolve', `${name}:${port}:${machine.address}`];
+    assert.equal(spawnSync('curl', [...flags, `https://${name}:${port}`]).status, 60);
+    await machine.says(/rejected connection/);
+    return health();
+  };
+  assert.doesNotMatch(await visit('synod.example.com', 0), /no certificate for/);
+  for (const [name, offset] of [
+    ['s3.a.test', 8],
+    ['etcd.a.test', 0],
+  ] as const) {
+    await until(async () => (await visit(name, offset)).includes(`It has no certificate for ${name}`));
+    await machine.says(RegExp(`it asked for ${name}, .*--cert-file`));
+  }
+  await machine.synod('config set certificate-hosts *.a.test');
+  await until(async () => !(await health()).includes('no certificate for'));
 }
