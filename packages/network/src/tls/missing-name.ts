@@ -1,5 +1,6 @@
 /** Notices a client that rejects a port's certificate because the certificate lacks the name that the client has asked for (T19). */
 import { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import type { SecureContextOptions, TLSSocket } from 'node:tls';
 import type { HandshakeFailure } from './handshake-failure.ts';
 import { hostNameOf } from './server-name.ts';
@@ -19,8 +20,8 @@ export function reportMissingName(
   { cert }: SecureContextOptions,
 ): HandshakeFailure | undefined {
   const name = REJECTION.test(code) && servername ? hostNameOf(servername) : undefined;
-  if (name === undefined || new X509Certificate(cert as Buffer).checkHost(name) !== undefined)
-    return undefined;
+  if (name === undefined || isIP(name) !== 0) return undefined;
+  if (new X509Certificate(cert as Buffer).checkHost(name) !== undefined) return undefined;
   const channel = new BroadcastChannel(CHANNEL);
   channel.postMessage(name);
   channel.close();
