@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bufferFindings } from '../../src/capabilities/postgres/settings/buffer-fit.ts';
-import { statisticsPaths, usedBytesIn } from '../../src/host/container-memory.ts';
+import { containerMemory, statisticsPaths, usedBytesIn } from '../../src/host/container-memory.ts';
 import { ContainerBudget } from '../../src/member/container-budget.ts';
 import { MemoryWatch } from '../../src/member/memory-watch.ts';
 
@@ -56,6 +56,12 @@ test('AD8 a PostgreSQL that fills the container causes a warning, and stops no w
   const { watch, after } = contained();
   assert.match(await after(40, { member: 270, others: 700 }), /^The container's memory is nearly full/);
   assert.ok(!watch.isFull);
+});
+
+test('a --memory-limit above the container’s turns the container’s budget off', (t) => {
+  t.mock.method(process, 'constrainedMemory', () => 100 * MIB);
+  const limits = [0, 100, 101].map((given) => containerMemory(given * MIB)?.limitBytes);
+  assert.deepEqual(limits, [100 * MIB, 100 * MIB, undefined]);
 });
 
 test('shared memory counts in both versions of control groups, and cached files do not', () => {
