@@ -179,6 +179,10 @@ async function credentials(machine: ManagedMachine): Promise<void> {
   const forDocker = await fileOfShop(machine, 'docker', ' --format=plain');
   assert.equal(forDocker['SYNOD_CACERT'], join(machine.root, 'docker-ca.pem'));
   await machine.synod('get shop/a', forDocker);
+  const narrow = await machine.attempt(
+    `user credentials shop --format=plain --file=${machine.root}/narrow.env`,
+  );
+  assert.match(narrow.stderr, /trust only the cluster.*--also-trust system/);
   assert.match(await machine.refusal('user credentials shop --format=plain --ca-path=/a#b'), /cannot hold/);
   assert.match(await machine.refusal('user credentials shop --via=https://balancer'), /without a scheme/);
   const viaBalancer = ['user', 'credentials', 'shop', '--via=balancer', `--file=${machine.root}/lb.env`];

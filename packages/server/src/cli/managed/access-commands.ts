@@ -168,6 +168,10 @@ export const userCredentials = clientCommand({
     if (caFile !== undefined)
       writeFileSync(caFile, authorities + authoritiesText(further, 'pem'), { mode: 0o644 });
     if (certificateFile !== undefined) writeWhole(certificateFile, certificate!);
+    if (format === 'plain' && further.length === 0 && /^AWS_CA_BUNDLE=/m.test(text))
+      context.terminal.error(
+        'Warning: with this file, AWS’s SDKs trust only the cluster. If the application also calls Amazon, write another file with --also-trust system.\n',
+      );
     if (generation !== 0)
       context.terminal.error(
         'Warning: the user’s database role keeps its former password until you give it the new one: see docs/use/connect.md.\n',
