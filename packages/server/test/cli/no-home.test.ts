@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { pathWithHome, usualDirectory } from '../../src/base/flags/home-path.ts';
 
 test('a user without a home directory gets the system’s directory, and a clear error for ~', (t) => {
-  t.mock.method(process, 'getuid', () => 12_345);
+  t.mock.method(process as { getuid(): number }, 'getuid', () => 12_345);
   const homedir = t.mock.method(os, 'homedir', () => assert.fail('ENOENT'));
   syncBuiltinESMExports();
   t.after(() => {
