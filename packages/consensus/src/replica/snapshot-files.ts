@@ -310,11 +310,16 @@ export class SnapshotProduction {
     sealSnapshotFile({ ...this.ports, renaming }, this.path, (result) => this.end(result));
   }
 
+  /** Reports nothing. The next start removes the unfinished file. */
+  stop(): void {
+    if (!this.ended && !this.encoded) this.image.close();
+    this.ended = true;
+    this.readableBytes = 0;
+  }
+
   end(result: ProductionResult): void {
     if (this.ended) return;
-    this.ended = true;
-    if (!this.encoded) this.image.close();
-    this.readableBytes = 0;
+    this.stop();
     const report = () => this.done(result, { bytes: this.encoder.offset, encodingMs: this.encodingMs });
     if (result.kind === 'sealed') report();
     // If the removal fails too, the next start removes the file.

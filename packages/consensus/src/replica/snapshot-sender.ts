@@ -227,6 +227,7 @@ export class SnapshotSender {
   stop(): void {
     this.stopped = true;
     this.abandon();
+    this.making?.production.stop();
   }
 
   tick(): void {

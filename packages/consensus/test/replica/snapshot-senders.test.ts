@@ -363,11 +363,21 @@ test('a file expires once, and the time of a long transfer does not count', () =
   assert.equal(bench.tick(2 * KEPT_TICKS).expired, 1);
 });
 
-test('a sender that has stopped offers nothing, and reports no file', () => {
-  const bench = new Bench().start();
+test('a sender that has stopped offers nothing, and reports neither a file nor its failure', () => {
+  for (const error of [undefined, new Error('unreadable')]) {
+    const bench = new Bench().with({ error }).start();
+    if (error !== undefined) bench.settle(() => bench.sender.isDiscarding);
+    bench.sender.stop();
+    bench.settle().start(OTHER).settle();
+    assert.deepEqual([bench.sent, bench.produced, bench.failures, bench.captures], [[], 0, [], 1]);
+  }
+});
+
+test('a stop does not wait for the file that is being made', () => {
+  const bench = new Bench().offerEarly();
   bench.sender.stop();
-  bench.settle().start(OTHER).settle();
-  assert.deepEqual([bench.sent, bench.produced, bench.captures], [[], 0, 1]);
+  assert.equal(bench.openImages, 0);
+  assert.equal(bench.settle().openImages, 0);
 });
 
 test('the plan of a partial image is wanted until its transfer ends', () => {

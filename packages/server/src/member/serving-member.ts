@@ -61,7 +61,6 @@ import { controlPorts } from '../services/control/control-ports.ts';
 import { GROUP_CALLS, RECOVER_CALLS, recoverActions } from '../services/control/declared-calls.ts';
 import { serveUpgrade, UPGRADE_CALLS } from '../services/control/upgrade-calls.ts';
 import { serveDiagnostics } from '../services/diagnostics/diagnostics.ts';
-import { checkMissingNames } from '../services/health/certificate-findings.ts';
 import { OBSERVER_CALLS } from '../services/health/declared-calls.ts';
 import { HealthService } from '../services/health/health-service.ts';
 import { serveImports } from '../services/imports/serve-imports.ts';
@@ -197,7 +196,6 @@ export class ServingMember {
     this.addChecks(host);
     serveUndo(host, this.stopped.signal);
     watchAssertions(host, this.stopped.signal);
-    checkMissingNames(host, this.stopped.signal);
     parts.tuning.onHost?.(host, this.control);
     const { capabilities, inWorkers, dashboard } = parts.protocols;
     const own = capabilities.map(([name, open]) => [name, open(host)] as const);

@@ -1,17 +1,14 @@
 /** Finds certificates that have expired or soon will. Open connections outlive them, so nothing else shows it in time. */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { MISSING_NAME_REMEDY, watchMissingNames } from '@synod/network/tls/missing-name.ts';
 import { certificateBlocks, pemOf } from '@synod/network/tls/pem-file.ts';
 import { Revocations } from '@synod/network/tls/revocation-list.ts';
 import type { TlsConfig } from '@synod/network/tls/tls-config.ts';
 import { failure, type HealthFinding, warning } from '../../host/health.ts';
-import type { BasicHost } from '../../host/host.ts';
 
 const WARNING_MS = 30 * 24 * 3_600_000;
 /** Tools renew a short-lived certificate when a third of its life is left. */
 const WARNING_SHARE = 1 / 4;
-const REJECTION_SHOWN_MS = 10 * 60_000;
 const RENEW = 'Put a new one in its place. The member needs no restart.';
 
 export function certificateFindings(
@@ -21,24 +18,6 @@ export function certificateFindings(
   const all = configs.flatMap((tls) => (tls === undefined ? [] : findingsOfSide(tls, nowMs)));
   // Clients and peers may share a file.
   return [...new Map(all.map((finding) => [finding.problem, finding])).values()];
-}
-
-/** No backup has the owner's certificates, so only the clients show that a restored or replaced member lacks one (T19). */
-export function checkMissingNames(
-  { config: { clientTls }, checks }: Pick<BasicHost, 'config' | 'checks'>,
-  stopped: AbortSignal,
-): void {
-  if (clientTls === undefined) return;
-  let last: { name: string; atMs: number } | undefined;
-  watchMissingNames((name) => {
-    last = { name, atMs: performance.now() };
-  }, stopped);
-  checks.ofMember.push(() => {
-    if (last === undefined || performance.now() - last.atMs > REJECTION_SHOWN_MS) return [];
-    if (certificatesIn(clientTls.own.certificateFile)[0]!.checkHost(last.name) !== undefined) return [];
-    const problem = `It has no certificate for ${last.name}. A client has lately asked for that name, and failed to connect.`;
-    return [warning(problem, `${MISSING_NAME_REMEDY}.`)];
-  });
 }
 
 function findingsOfSide(tls: TlsConfig, nowMs: number): HealthFinding[] {

@@ -27,7 +27,6 @@ import { memoryOfThread } from '../../../host/memory-limit.ts';
 import { follower } from '../../../host/service-calls.ts';
 import { serveImages } from '../../../services/backup/taking/member-backups.ts';
 import { cpuProfile } from '../../../services/diagnostics/cpu-profile.ts';
-import { checkMissingNames } from '../../../services/health/certificate-findings.ts';
 import { findingsOf } from '../../../services/health/own-findings.ts';
 import { Namespaces } from '../../../services/namespaces/namespaces.ts';
 import { protocolsOf } from '../../../services/namespaces/protocols.ts';
@@ -136,7 +135,6 @@ export class RunningWorker {
     );
     this.host = this.makeHost(log, failed);
     watchAssertions(this.host, this.stopped.signal);
-    checkMissingNames(this.host, this.stopped.signal);
     this.kept = new Set(start.namespaces);
     this.namespaces = this.openNamespaces();
     this.timer = setInterval(() => CLOCK.defer(() => this.tick()), config.heartbeatMs);
