@@ -168,9 +168,10 @@ export const userCredentials = clientCommand({
     if (caFile !== undefined)
       writeFileSync(caFile, authorities + authoritiesText(further, 'pem'), { mode: 0o644 });
     if (certificateFile !== undefined) writeWhole(certificateFile, certificate!);
-    if (format === 'plain' && further.length === 0 && /^AWS_CA_BUNDLE=/m.test(text))
+    const trustsAmazon = further.some(({ subject }) => subject.includes('Amazon Root CA'));
+    if (format === 'plain' && /^AWS_CA_BUNDLE=/m.test(text) && !trustsAmazon)
       context.terminal.error(
-        'Warning: with this file, AWS’s SDKs trust only the cluster. If the application also calls Amazon, write another file with --also-trust system.\n',
+        'Warning: with this file, AWS’s SDKs do not trust Amazon’s servers. If the application also calls Amazon, write another file with --also-trust system.\n',
       );
     if (generation !== 0)
       context.terminal.error(
