@@ -31,7 +31,7 @@ import {
   PORT_PIECES_BYTES,
   RECORD_BYTES,
 } from './limits.ts';
-import { reportMissingName } from './missing-name.ts';
+import { missingName } from './missing-name.ts';
 import { CertificateFailure } from './pem-file.ts';
 import { serverNameIn } from './server-name.ts';
 import type { TlsConfig, TrustNotice } from './tls-config.ts';
@@ -212,7 +212,7 @@ function tlsServer(
   return server.on('tlsClientError', (error: NodeJS.ErrnoException, socket) => {
     // Node returns null if nothing was wrong, although its types exclude that.
     const code = (socket.authorizationError ?? undefined) as unknown as string | undefined;
-    const { kind, reason } = reportMissingName(error, socket, context) ?? handshakeFailure(error, code);
+    const { kind, reason } = missingName(error, socket, context) ?? handshakeFailure(error, code);
     const remedy = kind === NO_CERTIFICATE ? config.missingCertificateRemedy : undefined;
     onRefused(socket.remoteAddress ?? 'unknown', { kind, reason: remedy ? `${reason}. ${remedy}` : reason });
     // Node only reports a handshake that has timed out.

@@ -61,6 +61,9 @@ test('a managed cluster of one', async (t) => {
     credentials(machine),
   );
   await t.test('MC19: credentials for the owner’s name trust the owner’s CA', () => publicName(machine));
+  await t.test('a machine that joins without the owner’s certificate gets a warning', () =>
+    joinWithout(t, machine),
+  );
   await t.test('T9: a certificate signs in at the gateway, but not for a web page', () => gateway(machine));
   await t.test('only root may make the calls of the cluster', () => rights(machine));
   await t.test('the audit log has the id of a new token, and not its secret', () => audit(machine));
@@ -72,7 +75,7 @@ test('a managed cluster of one', async (t) => {
     rehearsal(t, machine),
   );
   await t.test('a restore keeps settings and credentials', () => restore(t, machine));
-  await t.test('T19: health names a certificate that clients miss', () => forgottenName(machine));
+  await t.test('T19: the log names a certificate that a client misses', () => forgottenName(machine));
 });
 
 test('a restore turns a cluster of synod start into a managed one', async (t) => {
@@ -182,7 +185,7 @@ async function credentials(machine: ManagedMachine): Promise<void> {
   const narrow = await machine.attempt(
     `user credentials shop --format=plain --file=${machine.root}/narrow.env`,
   );
-  assert.match(narrow.stderr, /trust only the cluster.*--also-trust system/);
+  assert.match(narrow.stderr, /do not trust Amazon.*--also-trust system/);
   assert.match(await machine.refusal('user credentials shop --format=plain --ca-path=/a#b'), /cannot hold/);
   assert.match(await machine.refusal('user credentials shop --via=https://balancer'), /without a scheme/);
   const viaBalancer = ['user', 'credentials', 'shop', '--via=balancer', `--file=${machine.root}/lb.env`];
@@ -224,6 +227,18 @@ async function publicName(machine: ManagedMachine): Promise<void> {
       assert.equal((await machine.certificate(ca, offset, 's3.a.test')).issuer, 'CN=owner');
     assert.match((await machine.certificate(ca, 8, 'localhost')).issuer, /Synod/);
   }
+}
+
+/** The join fails after the warning, because its ports are in use. */
+async function joinWithout(t: TestContext, machine: ManagedMachine): Promise<void> {
+  const place = [
+    `--data-dir=${machine.root}/m2`,
+    `--address=${machine.address}`,
+    `--base-port=${machine.port}`,
+  ];
+  const joining = new SynodProcess(t, ['join', await machine.synod('token create'), ...place]);
+  await joining.ended;
+  assert.match(joining.said, /another member serves your own certificate, and this one will not/);
 }
 
 async function gateway(machine: ManagedMachine): Promise<void> {
@@ -375,24 +390,16 @@ async function restore(t: TestContext, machine: ManagedMachine): Promise<void> {
   }
 }
 
-/** The restore has left the owner's certificate behind. The port of S3 has a process of its own. */
+/** The restore has left the owner's certificate behind. Node's own client sends no alert. */
 async function forgottenName(machine: ManagedMachine): Promise<void> {
-  const health = async (): Promise<string> => (await machine.attempt('health')).stdout;
-  const visit = async (name: string, offset: number): Promise<string> => {
+  assert.match(machine.process.said, /No backup has your own certificate/);
+  for (const [name, offset, reason] of [
+    ['synod.example.com', 0, /client endpoint: it does not trust the authority/],
+    ['s3.a.test', 8, /it asked for s3.a.test, .*--cert-file/],
+  ] as const) {
     const port = machine.port + offset;
     const flags = ['-s', '--noproxy', '*', '--resolve', `${name}:${port}:${machine.address}`];
     assert.equal(spawnSync('curl', [...flags, `https://${name}:${port}`]).status, 60);
-    await machine.says(/rejected connection/);
-    return health();
-  };
-  assert.doesNotMatch(await visit('synod.example.com', 0), /no certificate for/);
-  for (const [name, offset] of [
-    ['s3.a.test', 8],
-    ['etcd.a.test', 0],
-  ] as const) {
-    await until(async () => (await visit(name, offset)).includes(`It has no certificate for ${name}`));
-    await machine.says(RegExp(`it asked for ${name}, .*--cert-file`));
+    await machine.says(reason);
   }
-  await machine.synod('config set certificate-hosts *.a.test');
-  await until(async () => !(await health()).includes('no certificate for'));
 }

@@ -30,6 +30,8 @@ const LOST_KEY_NOTE =
   'Warning: without the lost cluster’s key in --cluster-key, its authorities and access keys cannot be used. All applications and agents need new credentials.';
 const SHARED_PASSWORDS_NOTE =
   'This cluster shares the original’s passwords and tokens. If the original still runs, delete this cluster and restore with --as-copy.';
+const CERTIFICATE_NOTE =
+  'No backup has your own certificate. If the original served one, start this member again with --cert-file and --key-file.';
 
 /**
  * @param home the founder's. Its setup stands in for what the backup lacks, or its key cannot open.
@@ -95,6 +97,7 @@ export async function restoreSetup(
   const isOpened = stored !== undefined && canOpen(stored.clients, passphrases);
   const ofSecrets = isCopy ? [COPY_NOTE] : isOpened ? [SHARED_NOTE] : [SHARED_PASSWORDS_NOTE];
   if (stored !== undefined && !isOpened) ofSecrets.push(LOST_KEY_NOTE);
+  if (stored !== undefined && !flags.has('cert-file')) ofSecrets.push(CERTIFICATE_NOTE);
   for (const note of [...notes, ...ofSecrets]) terminal.error(`${note}\n`);
   const withData = CAPABILITIES.map(({ name }) => name).filter((name) =>
     parts.some(({ capability }) => capability === name),
