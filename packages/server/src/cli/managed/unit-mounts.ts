@@ -6,22 +6,25 @@ import { unitWord } from './unit-words.ts';
 
 /** The kernel and systemd make these before any service starts, or for a login. */
 const NOT_WAITED_FOR = /^\/($|(proc|sys|dev|run)(\/(?!media\/)|$))/;
+const LIST_FLAGS = ['cert-file', 'key-file', 'log-outputs'];
 
-/** The absolute paths in the values of the flags whose names match. Other values become paths in the working directory. */
+/** The paths in the flags whose names match, made absolute. */
 export function pathsOfFlags({ flags, workingDirectory, environment }: LastStart, names: RegExp): string[] {
   return flags.flatMap((word, at) => {
     const [, name = '', text = flags[at + 1] ?? ''] = /^--([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
     if (!names.test(name) || text.includes('://')) return [];
-    const separator = name.endsWith('-bin')
-      ? delimiter
-      : /^(cert-file|key-file|log-outputs)$/.test(name) && ',';
-    return (separator ? text.split(separator) : [text]).filter(Boolean).map((path) =>
+    return pathsIn(name, text).map((path) =>
       resolve(
         workingDirectory,
         path.replace(/^~(?=\/|$)/, () => environment?.['HOME'] ?? '~'),
       ),
     );
   });
+}
+
+function pathsIn(flag: string, text: string): string[] {
+  if (flag.endsWith('-bin')) return text.split(delimiter).filter(Boolean);
+  return (LIST_FLAGS.includes(flag) ? text.split(',') : [text]).filter(Boolean);
 }
 
 /**
