@@ -97,7 +97,9 @@ export async function restoreSetup(
   const isOpened = stored !== undefined && canOpen(stored.clients, passphrases);
   const ofSecrets = isCopy ? [COPY_NOTE] : isOpened ? [SHARED_NOTE] : [SHARED_PASSWORDS_NOTE];
   if (stored !== undefined && !isOpened) ofSecrets.push(LOST_KEY_NOTE);
-  if (stored !== undefined && !flags.has('cert-file')) ofSecrets.push(CERTIFICATE_NOTE);
+  // A copy serves no public name, and a set keeps its flags.
+  if (stored !== undefined && !isCopy && !isOfSet && !flags.has('cert-file'))
+    ofSecrets.push(CERTIFICATE_NOTE);
   for (const note of [...notes, ...ofSecrets]) terminal.error(`${note}\n`);
   const withData = CAPABILITIES.map(({ name }) => name).filter((name) =>
     parts.some(({ capability }) => capability === name),
