@@ -5,11 +5,14 @@ import { test } from 'node:test';
 import { type TableMessage, tableDecode } from '@synod/client/test/wire/table-codec.ts';
 import { revision } from '@synod/coordination';
 import type { StateBackup } from '@synod/coordination/service/service-api.ts';
+import { SPARE_TIME } from '@synod/runtime/time/spare-time.ts';
 import { parseHead } from '../../../src/services/backup/backup-format.ts';
 import { type OpenStream, open, type Setup, setUp } from './fake-calls.ts';
 
 const NO_FIELDS = new Uint8Array(0);
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+/** Spare time runs its steps in order. It may first wait for a timer, so no number of turns is enough. */
+const plannedSteps = (): Promise<void> => SPARE_TIME.turn();
 
 class FakeBackup implements StateBackup {
   readonly kind = 'stateBackup';
@@ -79,8 +82,8 @@ test('C18 a client that does not read gets no more until it does', async () => {
   setup.service.backups.push(backup);
   const stream = begin(setup);
   stream.call.flowing = false;
-  while (stream.call.messages.length === 0) await turn();
-  for (let i = 0; i < 5; i++) await turn();
+  while (backup.pieces.length === 10) await turn();
+  await plannedSteps();
   assert.equal(backup.pieces.length, 9, 'one piece was read before the stream was full');
   stream.call.flowing = true;
   stream.listener.onDrain();
@@ -99,7 +102,7 @@ test('a client that disconnects, and a member with too many open backups', async
   const unread = backup.pieces.length;
   stream.listener.onCancel();
   stream.listener.onDrain();
-  await turn();
+  await plannedSteps();
   assert.equal(backup.closed, 1);
   assert.equal(backup.pieces.length, unread);
   const { call } = begin(setup);
