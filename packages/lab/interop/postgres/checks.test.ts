@@ -65,6 +65,14 @@ function healthSays(pattern: RegExp): Promise<unknown> {
   });
 }
 
+/** The statements are rolled back. */
+async function needsAfter(statements: string) {
+  const session = await connect(cluster.url);
+  await session.query(`begin; ${statements}`);
+  const database = { oid: '5', name: 'postgres', startupName: 'postgres', locale: 'C C' };
+  return listNeeds(session, database, {} as never).finally(() => session.close());
+}
+
 /** A standby does this by itself every five minutes. */
 async function restartpoint({ readUrl }: PostgresMember): Promise<void> {
   await sql('checkpoint');
@@ -133,13 +141,20 @@ describe('PostgreSQL with a database that has a past', { skip, timeout: SUITE_TI
   });
 
   test('a dictionary names its library, so that the file is checked before the trial loads it', async () => {
-    const session = await connect(cluster.url);
-    await session.query(
-      'begin; create text search dictionary stems (template = snowball, language = english)',
+    const needs = await needsAfter(
+      'create text search dictionary stems (template = snowball, language = english)',
     );
-    const database = { oid: '5', name: 'postgres', startupName: 'postgres', locale: 'C C' };
-    const needs = await listNeeds(session, database, {} as never).finally(() => session.close());
     assert.match(needs.find(({ what }) => what.endsWith('stems'))?.library ?? '', /dict_snowball$/);
+  });
+
+  test('an imported collation is a need only if an object uses it', async () => {
+    const needs = await needsAfter(`delete from pg_collation where collname like 'fr%-x-icu';
+      select pg_import_system_collations('pg_catalog');
+      create table noms (nom text collate "fr-CA-x-icu"); create collation own from "fr-BE-x-icu"`);
+    assert.deepEqual(needs.flatMap(({ what }) => /^the collation (.*)/.exec(what)?.[1] ?? []).sort(), [
+      '"fr-CA-x-icu"',
+      'own',
+    ]);
   });
 
   test('health warns of what all members lack, a failing subscription, and a setting without effect', async () => {

@@ -23,11 +23,15 @@ export interface Need {
 /** Objects below this id came with the server's own package. */
 const FIRST_USER_OID = 16384;
 
-/** The defaults of roles and databases are shared, so one database lists them. */
+/**
+ * The defaults of roles and databases are shared, so one database lists them. A collation in pg_catalog counts only if an object
+ * uses it, because pg_import_system_collations adds hundreds there.
+ */
 const NEEDS = `with collations as (
     select oid, collversion, to_jsonb(c) - '{oid,collowner,collnamespace}'::text[] as facts from pg_collation c
     where collprovider in ('c', 'i') and collencoding in (-1, pg_char_to_encoding(getdatabaseencoding()))
-      and (oid >= ${FIRST_USER_OID} or oid = any(array(select distinct refobjid from pg_depend where refclassid = 'pg_collation'::regclass)))
+      and (collnamespace <> 'pg_catalog'::regnamespace
+        or oid = any(array(select distinct refobjid from pg_depend where refclassid = 'pg_collation'::regclass)))
   ), settings as (
     select distinct lower(split_part(setting, '=', 1)) as name, substr(setting, strpos(setting, '=') + 1) as value from (
       select unnest(setconfig) from pg_db_role_setting where current_database() = '${MEMBER_NAME}'
