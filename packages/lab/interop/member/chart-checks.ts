@@ -124,6 +124,17 @@ test('an upgrade keeps UDP in a load balancer that works with it, and else moves
   assert.deepEqual(await protocolsAfter(',service.mixProtocols=false'), ['TCP', 'TCP,UDP']);
 });
 
+test('if an upgrade like Helm 3’s drops the TCP port of DNS, the printed command adds it again', async () => {
+  const upgrade = `upgrade --install moved ${CHART} --server-side=false --set=service.type=LoadBalancer`;
+  const dnsPorts = () =>
+    plane.kubectl('get service moved-synod --output=jsonpath={.spec.ports[?(@.port==2383)].protocol}');
+  await plane.helm(`${upgrade},service.mixProtocols=true`);
+  const notes = await plane.helm(upgrade);
+  assert.equal(await dnsPorts(), '');
+  await plane.kubectl(/ (patch service .*)/.exec(notes)![1]!.replaceAll("'", ''));
+  assert.equal(await dnsPorts(), 'TCP');
+});
+
 test('an upgrade that reuses the values of a chart with fewer values restarts no pod', async () => {
   cpSync(CHART, 'former', { recursive: true, dereference: true });
   const { replicas, resources, podSecurityContext } = DEFAULTS;
