@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
+import { randomBytes, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import {
   chownSync,
@@ -22,6 +22,7 @@ import { type TestContext, test } from 'node:test';
 import { freePortsFrom } from '@synod/network/test/free-ports.ts';
 import { CertificateFolder, TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import { until } from '@synod/network/test/until.ts';
+import { certificateBlocks } from '@synod/network/tls/pem-file.ts';
 import { run as runInProcess } from '../cli/client/recorded-terminal.ts';
 import { MAIN_FILE, run, SynodProcess } from '../cli/synod-process.ts';
 import { ManagedMachine, variablesIn } from './machines.ts';
@@ -182,10 +183,13 @@ async function credentials(machine: ManagedMachine): Promise<void> {
   const forDocker = await fileOfShop(machine, 'docker', ' --format=plain');
   assert.equal(forDocker['SYNOD_CACERT'], join(machine.root, 'docker-ca.pem'));
   await machine.synod('get shop/a', forDocker);
-  const narrow = await machine.attempt(
-    `user credentials shop --format=plain --file=${machine.root}/narrow.env`,
+  const trusted = certificateBlocks(readFileSync(forDocker['AWS_CA_BUNDLE']!, 'utf8'));
+  assert.deepEqual(
+    trusted.map((pem) => /CN=(Synod|.*)/.exec(new X509Certificate(pem).subject)![1]).sort(),
+    [1, 2, 3, 4]
+      .map((number) => `Amazon Root CA ${number}`)
+      .concat('Starfield Services Root Certificate Authority - G2', 'Synod'),
   );
-  assert.match(narrow.stderr, /do not trust Amazon.*--also-trust system/);
   assert.match(await machine.refusal('user credentials shop --format=plain --ca-path=/a#b'), /cannot hold/);
   assert.match(await machine.refusal('user credentials shop --via=https://balancer'), /without a scheme/);
   const viaBalancer = ['user', 'credentials', 'shop', '--via=balancer', `--file=${machine.root}/lb.env`];

@@ -19,7 +19,13 @@ import {
 } from '../../terminal/commands/own-commands.ts';
 import { EXIT_FAILED } from '../../terminal/process/exit-codes.ts';
 import { callCluster } from './cluster-call.ts';
-import { authoritiesFor, authoritiesOf, authoritiesText, SYSTEM } from './further-authorities.ts';
+import {
+  amazonAuthorities,
+  authoritiesFor,
+  authoritiesOf,
+  authoritiesText,
+  SYSTEM,
+} from './further-authorities.ts';
 
 export const tokenCreate = clientCommand({
   usage: '[options]',
@@ -161,6 +167,8 @@ export const userCredentials = clientCommand({
         'Warning: clients will reject your own certificate, because this machine does not know its CA. Write another file with --also-trust CA_FILE.\n',
       );
     further.push(...(ofOwner ?? []));
+    // AWS_CA_BUNDLE replaces the CAs of AWS's SDKs, and only a shell can merge in the former ones.
+    if (format === 'plain' && /^AWS_CA_BUNDLE=/m.test(text)) further.push(...amazonAuthorities());
     if (format === 'shell') writeWhole(envFile, text + authoritiesText(further, 'shell'));
     // SSL_CERT_FILE replaces the CAs of the application's system.
     else writeWhole(envFile, text + (alsoTrusted.includes(SYSTEM) ? `SSL_CERT_FILE=${path}\n` : ''));
@@ -168,11 +176,6 @@ export const userCredentials = clientCommand({
     if (caFile !== undefined)
       writeFileSync(caFile, authorities + authoritiesText(further, 'pem'), { mode: 0o644 });
     if (certificateFile !== undefined) writeWhole(certificateFile, certificate!);
-    const trustsAmazon = further.some(({ subject }) => subject.includes('Amazon Root CA'));
-    if (format === 'plain' && /^AWS_CA_BUNDLE=/m.test(text) && !trustsAmazon)
-      context.terminal.error(
-        'Warning: with this file, AWS’s SDKs do not trust Amazon’s servers. If the application also calls Amazon, write another file with --also-trust system.\n',
-      );
     if (generation !== 0)
       context.terminal.error(
         'Warning: the user’s database role keeps its former password until you give it the new one: see docs/use/connect.md.\n',

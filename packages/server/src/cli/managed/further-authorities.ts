@@ -1,4 +1,4 @@
-/** The CAs that a credentials file has beside the cluster's: those of `--also-trust`, and those that the owner's certificate needs. */
+/** The CAs that a credentials file has beside the cluster's: those of `--also-trust`, of the owner's certificate, and of Amazon. */
 import { X509Certificate } from 'node:crypto';
 import { getCACertificates } from 'node:tls';
 import { certificateBlocks } from '@synod/network/tls/pem-file.ts';
@@ -8,6 +8,8 @@ import { readAuthorities } from '../../terminal/commands/certificate-files.ts';
 
 /** The word for this machine's CAs. */
 export const SYSTEM = 'system';
+/** The roots that https://www.amazontrust.com/repository recommends for a custom trust store. */
+const AMAZON_ROOT = /^CN=(Amazon Root CA|Starfield Services Root) /m;
 
 /** @throws CommandFailure */
 export function authoritiesOf(sources: readonly string[]): X509Certificate[] {
@@ -34,6 +36,10 @@ export function authoritiesFor(
   const system = systemAuthorities();
   if (system.some(isIssuer)) return system;
   return chain.some(isRoot) ? chain.filter(isRoot) : undefined;
+}
+
+export function amazonAuthorities(): X509Certificate[] {
+  return parsed(getCACertificates('bundled')).filter(({ subject }) => AMAZON_ROOT.test(subject));
 }
 
 /** To append to a CA file, or to a script that is its own CA file. A program cannot start with a variable of all the roots. */
