@@ -147,14 +147,15 @@ describe('PostgreSQL with a database that has a past', { skip, timeout: SUITE_TI
     assert.match(needs.find(({ what }) => what.endsWith('stems'))?.library ?? '', /dict_snowball$/);
   });
 
-  test('an imported collation is a need only if an object uses it', async () => {
+  test('an imported collation is a need, and its version only if an object uses it', async () => {
     const needs = await needsAfter(`delete from pg_collation where collname like 'fr%-x-icu';
       select pg_import_system_collations('pg_catalog');
-      create table noms (nom text collate "fr-CA-x-icu"); create collation own from "fr-BE-x-icu"`);
-    assert.deepEqual(needs.flatMap(({ what }) => /^the collation (.*)/.exec(what)?.[1] ?? []).sort(), [
-      '"fr-CA-x-icu"',
-      'own',
-    ]);
+      create table noms (nom text collate "fr-CA-x-icu")`);
+    assert.ok(needs.some(({ what }) => what === 'the collation "fr-BE-x-icu"'));
+    assert.deepEqual(
+      needs.flatMap(({ what }) => /^version .* of the collation (.*)/.exec(what)?.[1] ?? []),
+      ['"fr-CA-x-icu"'],
+    );
   });
 
   test('health warns of what all members lack, a failing subscription, and a setting without effect', async () => {

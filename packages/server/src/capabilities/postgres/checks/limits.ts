@@ -8,14 +8,14 @@ export const COMPARE_MS = 1_000;
 export const LIST_AGAIN_MS = { standby: 10_000, primary: 60_000 } as const;
 /** After an ordinary visit to a database, a member rests this many times as long, up to `msMax`. */
 export const VISIT_REST = { factor: 30, msMax: 2_000 } as const;
-/** A need is tried again after `ms`, or after `factor` times the length of its trial if that is more. */
+/** A need is tried again after `ms`, or after `factor` times the length of its trial's session if that is more. */
 export const TRY_AGAIN = { passed: { ms: 15_000, factor: 100 }, open: { ms: 2_000, factor: 20 } } as const;
 /** A need is not tried again after this many trials in a row have ended the server. */
 export const CRASHES_MAX = 2;
 /** Lacks in a member's report, and in its findings. */
 export const LACKS_MAX = { reported: 50, shown: 3 } as const;
 /** DROP DATABASE waits 5 s for other sessions. So a check's session ends sooner, even if its member stalls. */
-export const SESSION_MS = { statement: 3_000, idle: 2_000, lock: 20 } as const;
+export const SESSION_MS = { trials: 500, statement: 3_000, idle: 2_000, lock: 20 } as const;
 
 /** A subscription counts as failing if this many looks in a row show no progress, or several errors. */
 export const SUBSCRIPTION_LOOKS = 3;

@@ -8,7 +8,7 @@ import { SqlFailure } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
 import { type ListedDatabase, runComposed, visit } from './databases.ts';
 import { shortfallOf } from './library-files.ts';
-import { CRASHES_MAX, LIST_AGAIN_MS, TRY_AGAIN, VISIT_REST } from './limits.ts';
+import { CRASHES_MAX, LIST_AGAIN_MS, SESSION_MS, TRY_AGAIN, VISIT_REST } from './limits.ts';
 import { listNeeds, type Need, needsOfLogin } from './needs.ts';
 
 /** A need, and the id of a database that has it. */
@@ -124,10 +124,11 @@ export class NeedTrials {
     return first.visit;
   }
 
-  /** Resolves to whether the need has passed. Each trial has a session of its own, which has loaded nothing yet. */
+  /** Resolves to whether the need has passed. */
   private async make(server: ServerProcess, { visited, key }: Visit): Promise<boolean> {
     const { database } = visited;
     const startMs = performance.now();
+    const tried = new Set(key === undefined ? [] : [key]);
     let isOpen = false;
     visited.listedAtMs = startMs;
     try {
@@ -135,8 +136,11 @@ export class NeedTrials {
         isOpen = true;
         visited.needs = await listNeeds(connection, database, this.state());
         for (const need of visited.needs) if (need.trial === undefined) this.trialOf(need.key).complaint = '';
-        const need = visited.needs.find((one) => one.key === key);
-        if (need !== undefined) await tryNeed(connection, need, this.trialOf(need.key));
+        for (const need of this.ofOneSession(visited.needs, key)) {
+          tried.add(need.key);
+          const isUsable = await tryNeed(connection, need, this.trialOf(need.key));
+          if (!isUsable || performance.now() - startMs > SESSION_MS.trials) break;
+        }
       });
     } catch (error) {
       if (
@@ -149,19 +153,27 @@ export class NeedTrials {
         this.trialOf(need.key).complaint = error.message;
       }
     }
-    const hasPassed = key !== undefined && this.plan(this.trialOf(key), performance.now() - startMs);
+    for (const one of tried) this.plan(this.trialOf(one), performance.now() - startMs);
+    const hasPassed = key !== undefined && this.trialOf(key).complaint === '';
     this.review();
     return hasPassed;
   }
 
-  /** Returns whether it has passed. */
-  private plan(trial: Trial, tookMs: number): boolean {
+  /** A library gets a session that has loaded nothing yet. The other due needs share one, because there may be hundreds. */
+  private ofOneSession(needs: readonly Need[], key: string | undefined): Need[] {
+    const first = needs.find((need) => need.key === key);
+    if (first === undefined) return [];
+    if (first.library !== undefined) return [first];
+    const isDue = (need: Need): boolean => this.trialOf(need.key).dueAtMs < performance.now();
+    return [first, ...needs.filter((need) => need !== first && need.library === undefined && isDue(need))];
+  }
+
+  private plan(trial: Trial, tookMs: number): void {
     const { ms, factor } = TRY_AGAIN[trial.complaint === '' ? 'passed' : 'open'];
     trial.dueAtMs =
       trial.crashes >= CRASHES_MAX
         ? Number.POSITIVE_INFINITY
         : performance.now() + Math.max(ms, factor * tookMs);
-    return trial.complaint === '';
   }
 
   private trialOf(key: string): Trial {
@@ -187,16 +199,21 @@ export class NeedTrials {
   }
 }
 
-async function tryNeed(connection: SqlConnection, need: Need, trial: Trial): Promise<void> {
-  if (need.trial === undefined) return;
+/** Resolves to false if the session may have ended. A further trial in it would look like a crash. */
+async function tryNeed(connection: SqlConnection, need: Need, trial: Trial): Promise<boolean> {
+  if (need.trial === undefined) return true;
   const shortfall = need.library === undefined ? undefined : await shortfallOf(connection, need.library);
   try {
     trial.complaint = shortfall ?? (await runComposed(connection, need.trial))[0]?.[0] ?? '';
     trial.crashes = 0;
   } catch (error) {
-    if (error instanceof SqlFailure) {
-      trial.crashes = 0;
-      if (!PASSING.test(error.code) && !error.message.includes('recovery')) trial.complaint = error.message;
-    } else if (++trial.crashes >= CRASHES_MAX) trial.complaint = 'loading it has crashed PostgreSQL';
+    if (!(error instanceof SqlFailure)) {
+      if (++trial.crashes >= CRASHES_MAX) trial.complaint = 'loading it has crashed PostgreSQL';
+      return false;
+    }
+    trial.crashes = 0;
+    if (PASSING.test(error.code) || error.message.includes('recovery')) return false;
+    trial.complaint = error.message;
   }
+  return true;
 }

@@ -24,14 +24,14 @@ export interface Need {
 const FIRST_USER_OID = 16384;
 
 /**
- * The defaults of roles and databases are shared, so one database lists them. A collation in pg_catalog counts only if an object
- * uses it, because pg_import_system_collations adds hundreds there.
+ * The defaults of roles and databases are shared, so one database lists them. A query may name any collation that was created or
+ * imported. Only objects store an order, so only the versions of their collations matter.
  */
 const NEEDS = `with collations as (
-    select oid, collversion, to_jsonb(c) - '{oid,collowner,collnamespace}'::text[] as facts from pg_collation c
+    select oid, collversion, is_used, to_jsonb(c) - '{oid,collowner,collnamespace}'::text[] as facts from pg_collation c,
+      lateral (select oid = any(array(select distinct refobjid from pg_depend where refclassid = 'pg_collation'::regclass))) u (is_used)
     where collprovider in ('c', 'i') and collencoding in (-1, pg_char_to_encoding(getdatabaseencoding()))
-      and (collnamespace <> 'pg_catalog'::regnamespace
-        or oid = any(array(select distinct refobjid from pg_depend where refclassid = 'pg_collation'::regclass)))
+      and (oid >= ${FIRST_USER_OID} or is_used)
   ), settings as (
     select distinct lower(split_part(setting, '=', 1)) as name, substr(setting, strpos(setting, '=') + 1) as value from (
       select unnest(setconfig) from pg_db_role_setting where current_database() = '${MEMBER_NAME}'
@@ -49,7 +49,7 @@ const NEEDS = `with collations as (
       from collations
     union all select 'version', format('version %s of the collation %s', collversion, oid::regcollation), facts::text, '',
         format('select ''this machine has '' || v from pg_collation_actual_version(%s) v where v <> %L', oid, collversion)
-      from collations where collversion is not null
+      from collations where is_used and collversion is not null
     union all select 'version', format('version %s of the default collation', datcollversion), concat(datlocprovider, datcollate, datcollversion), '',
         format('select ''this machine has '' || v from pg_database_collation_actual_version(%s) v where v <> %L', oid, datcollversion)
       from pg_database where datname = current_database() and datcollversion is not null
