@@ -1,5 +1,5 @@
-/** Stands in for the images of deploy/containers/Containerfile, with one tag for each set of build arguments. */
-import { cpSync, existsSync, globSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+/** Stands in for the image of deploy/containers/Containerfile, and for an earlier image. */
+import { cpSync, existsSync, globSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { install } from '../../../server/src/capabilities/postgres/commands/install.ts';
 import { BUNDLE_VERSION } from '../../../server/src/capabilities/postgres/server/bundle.ts';
@@ -20,14 +20,10 @@ export interface Image {
 
 /** npm's PostgreSQL on this machine's /usr, as in earlier images. */
 export const NPM_TAG = 'npm';
-export const OLD_MAJOR_TAG = 'postgres-18';
 /** Every other tag. */
 const USUAL_TAG = 'usual';
 /** Debian has no pgvector for version 19. */
-const BUILD_ARGUMENTS = {
-  [OLD_MAJOR_TAG]: { POSTGRES_MAJOR: '18', POSTGRES_EXTENSIONS: '' },
-  [USUAL_TAG]: { POSTGRES_OLD_MAJOR: '18', POSTGRES_EXTENSIONS: '' },
-};
+const BUILD_ARGUMENTS = { POSTGRES_EXTENSIONS: '' };
 const NPM_POSTGRES = join(CACHE, `postgres-${BUNDLE_VERSION}`);
 /** The runtime adds files to /etc, so it cannot be one read-only mount. */
 const SYSTEM_PATHS = '{usr,bin,lib,lib64,etc/{passwd,group,alternatives,ld.so.cache,postgresql-common,ssl}}';
@@ -38,12 +34,10 @@ export async function buildImages(directory: string): Promise<void> {
   cpSync(dirname(buildPackage()), join(images, 'dist'), { recursive: true });
   cpSync(join(ROOT, 'package.json'), join(images, 'package.json'));
   cpSync(process.execPath, join(images, 'local/bin/node'));
-  for (const [tag, buildArguments] of Object.entries(BUILD_ARGUMENTS)) {
-    const root = buildSystem(buildArguments);
-    mkdirSync(join(images, tag));
-    for (const path of globSync(SYSTEM_PATHS, { cwd: root })) link(join(root, path), join(images, tag, path));
-    shell(`cd '${images}'; cp -a '${root}/opt' ${tag}; cp -a '${root}/usr/local/bin' local`);
-  }
+  const root = buildSystem(BUILD_ARGUMENTS);
+  for (const path of globSync(SYSTEM_PATHS, { cwd: root }))
+    link(join(root, path), join(images, USUAL_TAG, path));
+  shell(`cd '${images}'; cp -a '${root}/opt' ${USUAL_TAG}; cp -a '${root}/usr/local/bin' local`);
   installDebianPackages([[globSync('/usr/lib/*/libnss_wrapper.so').length > 0, 'libnss-wrapper']]);
   if (!existsSync(NPM_POSTGRES)) await install(NPM_POSTGRES, {});
   for (const path of globSync('{usr,bin,lib,lib64}', { cwd: '/' }))
@@ -52,7 +46,7 @@ export async function buildImages(directory: string): Promise<void> {
     recursive: true,
     verbatimSymlinks: true,
   });
-  for (const tag of [NPM_TAG, ...Object.keys(BUILD_ARGUMENTS)]) {
+  for (const tag of [NPM_TAG, USUAL_TAG]) {
     const home = join(images, tag, 'opt/synod');
     for (const name of ['dist', 'node_modules']) mkdirSync(join(home, name));
     writeFileSync(join(home, 'package.json'), '');
@@ -63,7 +57,7 @@ export async function buildImages(directory: string): Promise<void> {
 /** @param reference as in a pod, such as `synod:0.13.0` */
 export function imageIn(directory: string, reference: string): Image {
   const images = join(directory, 'images');
-  const tag = readdirSync(images).find((name) => reference.endsWith(`:${name}`)) ?? USUAL_TAG;
+  const tag = reference.endsWith(`:${NPM_TAG}`) ? NPM_TAG : USUAL_TAG;
   const system = [...globSync(SYSTEM_PATHS, { cwd: join(images, tag) }), 'opt/synod'];
   const stage = readStages().at(-1)!;
   const last = (instruction: string): string => stepsOf(stage, instruction).at(-1)!;

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '@synod/network/test/until.ts';
-import { OLD_MAJOR_TAG } from './image.ts';
+import { faultOf } from '../../../server/src/capabilities/postgres/server/builds.ts';
 import { nameOf, PATIENCE, type Release } from './release.ts';
 import type { RunningPod } from './running-pod.ts';
 
@@ -82,16 +82,20 @@ export async function killPostgres(release: Release): Promise<void> {
 export async function upgradeMajor(release: Release): Promise<void> {
   await release.uninstall();
   await release.kubectl('delete secret synod-key');
-  await release.helm('install', { image: { tag: OLD_MAJOR_TAG }, restore: {}, backups: {} });
+  await release.helm('install', { restore: {}, backups: {} });
   await release.settle(3);
   await release.startLoad();
   await release.work();
-  await release.roll({ image: { tag: 'both' } });
   assert.match(await sql(release, 'show server_version'), /^18\./);
-  await release.exec(release.pods[0]!, 'synod postgres upgrade --check');
+  // The image's `pg_dump` is that of its latest version.
+  await sql(release, WORDS);
+  await undoDrop(release);
+  const checked = await release.exec(release.pods[0]!, 'synod postgres upgrade --check');
   await release.exec(release.pods[0]!, 'synod postgres upgrade');
   await release.settle(3);
-  assert.match(await sql(release, 'show server_version'), /^19/);
+  const version = await sql(release, 'show server_version');
+  assert.match(version, /^19/);
+  assert.equal(checked.includes('can return deleted rows'), faultOf(version) !== undefined);
 }
 
 /** Resolves to the first row, which psql prints below a heading. */

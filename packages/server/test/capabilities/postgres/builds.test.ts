@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { directoryConcerns } from '@synod/runtime/storage/directory-concerns.ts';
 import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
-import { buildFindings, PLATFORM } from '../../../src/capabilities/postgres/server/builds.ts';
+import { buildFindings, faultOf, PLATFORM } from '../../../src/capabilities/postgres/server/builds.ts';
 import { findPrograms } from '../../../src/capabilities/postgres/server/programs.ts';
 import { ServerDirectory } from '../../../src/capabilities/postgres/server/server-directory.ts';
 import { binDirectoryOfCommand } from '../../../src/capabilities/postgres/settings/settings.ts';
@@ -65,6 +65,11 @@ test('a member that joins changes to the build that the database needs', async (
   context.after(() => directory.close());
   await directory.fit({ major: 96, platform: PLATFORM, features: [] }, ANY);
   assert.equal(directory.programs.directory, needed);
+});
+
+test('warns of PostgreSQL 19.0 and its previews, and of no other release', () => {
+  const versions = ['18.7', '19beta2', '19rc1', '19.0', '19.1', '19.10', '20beta1'];
+  assert.deepEqual(versions.filter(faultOf), ['19beta2', '19rc1', '19.0']);
 });
 
 test('health fails if a member cannot read what the primary may write, and warns of other differences', () => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { STALL_MS, WATCH_MS } from '@synod/coordination/postgres/limits.ts';
 import { foundedDatabase } from '@synod/coordination/postgres/log/log-state.ts';
 import { sleep, withTimeout } from '@synod/runtime/time/waiting.ts';
-import { type DatabaseNeeds, misfitOf } from '../server/builds.ts';
+import { type DatabaseNeeds, faultOf, misfitOf } from '../server/builds.ts';
 import { findPrograms } from '../server/programs.ts';
 import type { RoleParts } from './role-parts.ts';
 
@@ -38,7 +38,10 @@ export async function waitForPrograms(
   if (problem !== undefined) tell(undefined);
   const { version, account, directory: place } = directory.programs;
   const user = account === undefined ? '' : ` as user ${account.name}, because it does not run as root`;
-  if (directory.programs !== before) log.info(`uses PostgreSQL ${version}${user}`, { directory: place });
+  if (directory.programs === before) return;
+  log.info(`uses PostgreSQL ${version}${user}`, { directory: place });
+  const fault = faultOf(version);
+  if (fault !== undefined) log.warn(fault);
 }
 
 /**

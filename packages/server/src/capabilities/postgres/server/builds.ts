@@ -72,6 +72,12 @@ async function extensionDirectoryOf(directory: string): Promise<string> {
   return join(shared, 'extension');
 }
 
+/** What an operator must know before using this release of PostgreSQL. */
+export function faultOf(version: string): string | undefined {
+  if (!/^19(\.0\b|beta|rc)/.test(version)) return undefined;
+  return `PostgreSQL ${version} can return deleted rows after a change of primary, in a database that was copied from a template with rows. To prevent that, see "A fault of PostgreSQL 19.0" in docs/use/postgres.md`;
+}
+
 /** Why a build cannot read the files of a database. Undefined: it can, or there is no database. */
 export function misfitOf(
   database: DatabaseNeeds | undefined,

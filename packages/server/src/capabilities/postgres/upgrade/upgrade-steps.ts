@@ -9,6 +9,7 @@ import { segmentName, segmentStart } from '@synod/coordination/postgres/log/posi
 import { UpgradeAttempt, type UpgradeOrder } from '@synod/coordination/postgres/roles/upgrade-attempt.ts';
 import { seedLog } from '../roles/founding.ts';
 import type { Primary } from '../roles/primary.ts';
+import { faultOf } from '../server/builds.ts';
 import type { ServerProcess } from '../server/server-process.ts';
 import { mendDatabases, refuseReplication, surveyDatabases } from './databases.ts';
 import { DECISION_BYTES_MAX } from './limits.ts';
@@ -60,6 +61,8 @@ async function checkAndUpgrade(
   await refuseReplication(server);
   const survey = await unlessAborted(surveyDatabases(server));
   const programs = await unlessAborted(checkMembers(router, members, { major, survey }));
+  const fault = faultOf(programs.version);
+  if (fault !== undefined) say(`Warning: ${fault}.`);
   const show = (detail: string): void => {
     progress.detail = detail;
   };
