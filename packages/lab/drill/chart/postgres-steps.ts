@@ -87,7 +87,6 @@ export async function upgradeMajor(release: Release): Promise<void> {
   await release.startLoad();
   await release.work();
   assert.match(await sql(release, 'show server_version'), /^18\./);
-  // The image's `pg_dump` is that of its latest version.
   await sql(release, WORDS);
   await undoDrop(release);
   const checked = await release.exec(release.pods[0]!, 'synod postgres upgrade --check');
