@@ -19,6 +19,7 @@ import { after, before, describe, test } from 'node:test';
 import type { HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { listNeeds } from '../../../server/src/capabilities/postgres/checks/needs.ts';
 import type { PostgresStatus } from '../../../server/src/capabilities/postgres/proxy/operator-requests.ts';
+import { faultOf } from '../../../server/src/capabilities/postgres/server/builds.ts';
 import {
   connect,
   eventually,
@@ -241,6 +242,18 @@ describe('PostgreSQL with a database that has a past', { skip, timeout: SUITE_TI
     await eventually('a hand-over', () => handOver(next));
     await assert.rejects(sql(CHANGES), /can no longer (get changes from|access) replication slot/);
     await sql("select pg_drop_replication_slot('reader')");
+  });
+
+  test('on 19.0, health warns of a copy of a template, unless it is marked as mended', async (context) => {
+    if (faultOf(await sql('show server_version')) === undefined) return context.skip('needs PostgreSQL 19.0');
+    await cluster.settled();
+    await sql('create database pattern');
+    await sql('create table notes as select 1 as id', 'pattern');
+    await sql('vacuum notes', 'pattern');
+    await sql('create database mended template pattern strategy file_copy');
+    await sql('alter database mended set synod.maps_rebuilt = on');
+    await sql('create database copied template mended');
+    await healthSays(/^warning: .* the database copied was copied from a template, [^.]*\. Run the/m);
   });
 
   test('health fails at the wraparound stop, and names what holds the vacuum back', async () => {

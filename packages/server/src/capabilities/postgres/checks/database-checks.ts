@@ -12,6 +12,7 @@ import type { ServerProcess } from '../server/server-process.ts';
 import { GROUP_NAME, loadsPglogical, MEMBER_NAME, type PostgresSettings } from '../settings/settings.ts';
 import { SQL_STATE, SqlFailure } from '../wire/messages.ts';
 import type { CheckedVoter, DatabaseCheckReport } from './check-report.ts';
+import { copiedMapFindings } from './copied-maps.ts';
 import { type ListedDatabase, listDatabases, visit } from './databases.ts';
 import { FailingSubscriptions, pglogicalFindings } from './failing-subscriptions.ts';
 import { alteredSystemFindings, idleSettingFindings } from './idle-settings.ts';
@@ -103,6 +104,7 @@ export class DatabaseChecks {
       },
       findings: [
         ...lackFindings(voters, { lacks, role }),
+        ...(role === 'primary' && voters.length > 0 ? copiedMapFindings(trials.withCopiedMaps) : []),
         ...(seen?.findings ?? []),
         ...(stint.isCrowdedOut ? [CROWDED_OUT] : []),
       ],

@@ -3,9 +3,11 @@
  * results outlast a run of the server, because they describe the machine.
  */
 import type { WalLogState } from '@synod/coordination/postgres/log/log-state.ts';
+import { faultOf } from '../server/builds.ts';
 import type { ServerProcess } from '../server/server-process.ts';
 import { SqlFailure } from '../wire/messages.ts';
 import type { SqlConnection } from '../wire/sql-connection.ts';
+import { hasCopiedMaps } from './copied-maps.ts';
 import { type ListedDatabase, runComposed, visit } from './databases.ts';
 import { shortfallOf } from './library-files.ts';
 import { CRASHES_MAX, LIST_AGAIN_MS, SESSION_MS, TRY_AGAIN, VISIT_REST } from './limits.ts';
@@ -35,8 +37,10 @@ interface Visited {
   database: ListedDatabase;
   needs: readonly Need[];
   listedAtMs: number;
+  hasCopiedMaps?: boolean;
 }
 
+type Role = keyof typeof LIST_AGAIN_MS;
 type Visit = { readonly visited: Visited; readonly key?: string };
 
 /** These say nothing about the machine: a lock, a conflict with the replay, a stop, a limit, or a dropped object. */
@@ -68,6 +72,11 @@ export class NeedTrials {
     );
   }
 
+  /** The databases in which this release of PostgreSQL may return deleted rows. */
+  get withCopiedMaps(): ListedDatabase[] {
+    return [...this.databases.values()].flatMap((one) => (one.hasCopiedMaps ? one.database : []));
+  }
+
   hear(lacks: readonly NeedPlace[]): void {
     const { proven } = this;
     for (const { key } of lacks)
@@ -87,19 +96,19 @@ export class NeedTrials {
   }
 
   /** Makes the visits that are due. Needs that are in doubt do not wait for the round through all databases. */
-  async step(server: ServerProcess, role: keyof typeof LIST_AGAIN_MS): Promise<void> {
+  async step(server: ServerProcess, role: Role): Promise<void> {
     const ordinary = performance.now() < this.restsUntilMs ? undefined : this.nextOrdinary(role);
     if (ordinary !== undefined) {
       const startMs = performance.now();
-      await this.make(server, ordinary);
+      await this.make(server, role, ordinary);
       const restMs = Math.min(VISIT_REST.msMax, VISIT_REST.factor * (performance.now() - startMs));
       this.restsUntilMs = performance.now() + restMs;
     }
-    for (let next = this.nextInDoubt(); next !== undefined && (await this.make(server, next)); )
+    for (let next = this.nextInDoubt(); next !== undefined && (await this.make(server, role, next)); )
       next = this.nextInDoubt();
   }
 
-  private nextOrdinary(role: keyof typeof LIST_AGAIN_MS): Visit | undefined {
+  private nextOrdinary(role: Role): Visit | undefined {
     let first: { visit?: Visit; atMs: number } = { atMs: performance.now() };
     for (const visited of this.databases.values()) {
       const listAtMs = visited.listedAtMs + LIST_AGAIN_MS[role];
@@ -125,16 +134,18 @@ export class NeedTrials {
   }
 
   /** Resolves to whether the need has passed. */
-  private async make(server: ServerProcess, { visited, key }: Visit): Promise<boolean> {
+  private async make(server: ServerProcess, role: Role, { visited, key }: Visit): Promise<boolean> {
     const { database } = visited;
     const startMs = performance.now();
     const tried = new Set(key === undefined ? [] : [key]);
+    const checksMaps = role === 'primary' && faultOf(server.directory.programs.version) !== undefined;
     let isOpen = false;
     visited.listedAtMs = startMs;
     try {
       await visit(server, database, async (connection) => {
         isOpen = true;
         visited.needs = await listNeeds(connection, database, this.state());
+        visited.hasCopiedMaps = checksMaps && (await hasCopiedMaps(connection));
         for (const need of visited.needs) if (need.trial === undefined) this.trialOf(need.key).complaint = '';
         for (const need of this.ofOneSession(visited.needs, key)) {
           tried.add(need.key);

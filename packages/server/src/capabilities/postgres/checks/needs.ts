@@ -21,7 +21,7 @@ export interface Need {
 }
 
 /** Objects below this id came with the server's own package. */
-const FIRST_USER_OID = 16384;
+export const FIRST_USER_OID = 16384;
 
 /**
  * The defaults of roles and databases are shared, so one database lists them. A query may name any collation that was created or
