@@ -69,6 +69,7 @@ const COMMIT_MS = 5;
 const CLUSTER_ID = clusterId('00000000000051c1');
 
 interface Life {
+  readonly machine: CoordinationMachine;
   readonly member: CoordinationMember;
   readonly port: ClientPort;
   readonly capabilities: SimulatedCapabilities;
@@ -204,6 +205,10 @@ export class MemoryMember {
       : createPaxosCore({ ...options, incarnation });
   }
 
+  get clusterVersion(): number | undefined {
+    return this.life?.machine.clusterVersion;
+  }
+
   private begin(
     replica: Replica,
     parts: {
@@ -248,7 +253,7 @@ export class MemoryMember {
       electionTimeoutMs: ELECTION_TIMEOUT_MS,
       randomBytes: () => Uint8Array.from({ length: 8 }, () => this.random.below(256)),
     });
-    this.life = { member, port, capabilities };
+    this.life = { member, machine: parts.machine, port, capabilities };
     parts.outputs.connect(member);
     member.begin();
     const { name, peerUrls, clientUrls } = factsOf(this);

@@ -4,6 +4,7 @@
  */
 
 import type { Endpoint } from '@synod/client/endpoint.ts';
+import { FIRST_VERSION } from '@synod/coordination/versions/versions-module.ts';
 import type { Synod } from '@synod/sdk';
 import { checkChoice } from '@synod/sdk/argument-checks.ts';
 import { connectTo } from '@synod/sdk/connect.ts';
@@ -46,6 +47,7 @@ interface NamedLink {
 }
 
 const MEMBERS_MAX = 9;
+const VERSION_POLL_MS = 10;
 const START_DATE = new Date('2030-01-01T00:00:00Z');
 /** After a fault, members elect a leader and clients find it within this time. */
 const RECOVERY_MS = 5 * ELECTION_TIMEOUT_MS;
@@ -112,8 +114,11 @@ export class SimulatedCluster implements AsyncDisposable {
   }
 
   /** @internal */
-  started(): Promise<unknown> {
-    return this.time.awaited(Promise.all(this.nodes.map(({ serving }) => serving)));
+  async started(): Promise<void> {
+    await this.time.awaited(Promise.all(this.nodes.map(({ serving }) => serving)));
+    // The cluster version rises only while all members run. A test that kills one before would have no queues.
+    while (this.nodes.some(({ clusterVersion }) => clusterVersion === FIRST_VERSION))
+      await this.time.pass(VERSION_POLL_MS);
   }
 
   /** The simulated date. */
