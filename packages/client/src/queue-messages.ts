@@ -26,6 +26,55 @@ export interface AnsweredStory {
   /** JSON. */
   readonly Progress?: string | undefined;
   readonly Failures: readonly { readonly Attempt: number; readonly AtMs: number; readonly Error: string }[];
+  readonly Rules?: JobRulesInput | undefined;
+}
+
+/** What a sender has chosen for one job. */
+export interface JobRulesInput {
+  readonly Attempts?: number | undefined;
+  readonly TimeoutSeconds?: number | undefined;
+  /** The delay after each failed attempt. The last one repeats. */
+  readonly BackoffSeconds?: readonly number[] | undefined;
+}
+
+/** For each entry of SendJobs. */
+export interface SentJob {
+  /** The sender's id, or else that of the message. */
+  readonly Id: string;
+  readonly IsDuplicate?: true | undefined;
+}
+
+/** Of one call of SendJobs. */
+export const JOBS_A_SEND_MAX = 1_000;
+
+export interface AnsweredEvent {
+  readonly Kind: 'progress' | 'done' | 'retrying' | 'failed' | 'expired';
+  /** The sender's id, or else that of the message. */
+  readonly Id: string;
+  readonly Attempt: number;
+  /** The progress or the result as JSON, or the error. */
+  readonly Text?: string | undefined;
+}
+
+export interface AnsweredEvents {
+  readonly Events: readonly AnsweredEvent[];
+  /** Some events before these are no longer kept. */
+  readonly HasMissed: boolean;
+  readonly NextToken: string;
+}
+
+/** A cron pattern with its time zone, or a period. */
+export interface RecurringSchedule {
+  readonly Pattern?: string | undefined;
+  readonly TimeZone?: string | undefined;
+  readonly EverySeconds?: number | undefined;
+}
+
+export interface AnsweredRecurringJob extends RecurringSchedule {
+  readonly Id: string;
+  readonly Body: string;
+  /** The next due time, since 1970. */
+  readonly DueMs: number;
 }
 
 /**
@@ -33,6 +82,16 @@ export interface AnsweredStory {
  * queue's retention.
  */
 export type JobState = 'delayed' | 'waiting' | 'running' | 'retrying' | 'done' | 'failed' | 'expired';
+
+export const JOB_STATES: readonly JobState[] = [
+  'delayed',
+  'waiting',
+  'running',
+  'retrying',
+  'done',
+  'failed',
+  'expired',
+];
 
 export interface AnsweredJob extends AnsweredStory {
   /** The sender's id, or else that of the message. */
@@ -63,6 +122,8 @@ export interface DescribedQueue {
   readonly Groups: readonly number[];
   readonly IsPaused: boolean;
   readonly RateLimit?: { readonly Count: number; readonly PeriodMs: number } | undefined;
+  /** The most messages that receivers hold at once. */
+  readonly Concurrency?: number | undefined;
 }
 
 export function hasEnded(state: JobState): boolean {
@@ -92,7 +153,7 @@ export function sendInput(
   queue: string,
   body: string,
   { delayMs, priority, group, deduplicationId, attributes = {} }: SendChoices,
-): object {
+) {
   const isFifo = queue.endsWith('.fifo');
   const pairs = Object.entries(attributes).map(([name, StringValue]) => [
     name,
@@ -119,7 +180,13 @@ export function redrivePolicy(deadLetterQueue: string, attempts: number): string
 }
 
 /** The client library sends several calls of such an action as one, whose name ends in `Burst`. */
-export const BURST_ACTIONS: readonly string[] = ['SendMessage', 'SendJob', 'DeleteMessage', 'FinishMessage'];
+export const BURST_ACTIONS: readonly string[] = [
+  'SendMessage',
+  'SendJob',
+  'SendJobs',
+  'DeleteMessage',
+  'FinishMessage',
+];
 export const BURST_CALLS_MAX = 32;
 
 export interface BurstCall {

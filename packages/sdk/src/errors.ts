@@ -201,6 +201,25 @@ export class DoNotRetryError extends Error {
   override readonly name = 'DoNotRetryError';
 }
 
+/** `queue.sendMany()` rejects with it, with the code of its cause. */
+export class SendManyError extends SynodError {
+  override readonly name = 'SendManyError';
+  /** So many jobs from the start of the list are stored, or were duplicates. With OUTCOME_UNKNOWN, up to 1,000 more may be. */
+  readonly stored: number;
+
+  /** @internal */
+  constructor(stored: number, cause: unknown) {
+    const why = cause instanceof Error ? cause.message : String(cause);
+    super(
+      cause instanceof SynodError ? cause.code : 'INVALID',
+      `sendMany() has stopped after ${stored} jobs: ${why}`,
+      'Go on with the jobs after those. Jobs with an `id` are safe to send again.',
+      { cause },
+    );
+    this.stored = stored;
+  }
+}
+
 /** `queue.result()` rejects with it if the job has failed for good, or has expired. */
 export class JobFailedError extends SynodError {
   override readonly name = 'JobFailedError';
@@ -209,7 +228,7 @@ export class JobFailedError extends SynodError {
   /** @internal */
   constructor(job: QueueJob) {
     const [cause] = job.errors.at(-1)?.error.split('\n') ?? [
-      'no worker has told an error, so its processes died or hung',
+      'no attempt has left an error, so its workers died, hung, or called `message.retry()`, which uses an attempt',
     ];
     const [what, remedy] =
       job.state === 'expired'

@@ -18,6 +18,7 @@ export {
   LeaseLostError,
   LockNotAcquiredError,
   OutcomeUnknownError,
+  SendManyError,
   SynodError,
   type SynodErrorCode,
   TimeoutError,
@@ -37,10 +38,20 @@ export {
   type PutOptions,
   type PutResult,
 } from './operations.ts';
-export type { PeekedMessage, Queue, QueueCounts, SendOptions } from './queue.ts';
+export type {
+  JobListOptions,
+  JobPage,
+  PeekedMessage,
+  Queue,
+  QueueCounts,
+  RecurringJob,
+  RecurringOptions,
+} from './queue.ts';
 export type { QueueOptions } from './queue-calls.ts';
+export type { JobEvent } from './queue-events.ts';
 export type { JobError, JobState, QueueJob } from './queue-job.ts';
 export type { FailOptions, QueueMessage, ReceiveOptions } from './queue-message.ts';
+export type { JobOptions, JobToSend, SendOptions, SentCounts } from './queue-sends.ts';
 export type { QueueHandler, QueueWorker, WorkOptions } from './queue-worker.ts';
 export type { CallEvent } from './requests.ts';
 export type { Job, Run, Schedule, ScheduleClock, ScheduleOptions } from './schedule.ts';

@@ -11,9 +11,9 @@ import {
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { checkChoice, checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
 import { type Cancellable, orAborted } from './cancellation.ts';
-import { InvalidError, TimeoutError, UnreachableError } from './errors.ts';
+import { InvalidError, mayPass, OutcomeUnknownError, TimeoutError, UnreachableError } from './errors.ts';
 import { QueueBursts } from './queue-bursts.ts';
-import type { Requests } from './requests.ts';
+import { type Requests, wasSent } from './requests.ts';
 
 /** Settings of a queue. Those that are given replace the settings of an existing queue. */
 export interface QueueOptions {
@@ -31,6 +31,8 @@ export interface QueueOptions {
   readonly parts?: number;
   /** All workers together begin at most `count` attempts in any `perSeconds`, 1 by default. `false` ends a limit. */
   readonly rateLimit?: { readonly count: number; readonly perSeconds?: number } | false;
+  /** All workers together run at most this many jobs at once. `false` ends a limit. */
+  readonly concurrency?: number | false;
   /** `json`, the default, or `text` for bodies that are taken as they are. */
   readonly format?: 'json' | 'text';
 }
@@ -43,11 +45,16 @@ const OPTIONS: OptionNames<QueueOptions> = {
   withKeys: true,
   parts: true,
   rateLimit: true,
+  concurrency: true,
   format: true,
 };
 export const VISIBILITY_SECONDS_MAX = 43_200;
+export const WAIT_SECONDS_MAX = 20;
+const POLL_RETRY_MS = 1_000;
 const NAME = /^(?=.{1,80}$)[\w-]+(\.fifo)?$/;
 const RATE_LIMIT_MAX = { count: 1_000_000_000, perSeconds: 31 * 86_400 };
+export const ATTEMPTS_MAX = 1_000;
+const CONCURRENCY_MAX = 120_000;
 const RETENTION_SECONDS_MAX = 1_209_600;
 /** The first queue of a group waits for an election. */
 const FOUNDING_MS = 10_000;
@@ -57,6 +64,8 @@ const BURST_TEXT_LENGTH_MAX = 2_048;
 interface CallOptions extends Cancellable {
   readonly invocation?: string;
   readonly waitMs?: number;
+  /** The member holds the call for `waitMs` by design, so the call is not paced. */
+  readonly isLongPoll?: boolean;
   /** No caller waits for it, so simulated time does not go on for it. */
   readonly isBackground?: boolean;
 }
@@ -67,6 +76,8 @@ export class QueueCalls {
   readonly name: string;
   readonly options: QueueOptions;
   private creating: Promise<void> | undefined;
+  /** Whether `creating` includes the dead-letter queue, for jobs with attempts of their own. */
+  private needsDeadLetters = false;
   /** Undefined after a member of an earlier release has refused a burst. */
   private bursts: QueueBursts | undefined = new QueueBursts({
     alone: (action, { Input, Invocation }) => this.callAlone(action, Input, { invocation: Invocation }),
@@ -82,7 +93,8 @@ export class QueueCalls {
       );
     checkWhole('visibilitySeconds', options.visibilitySeconds, 1, VISIBILITY_SECONDS_MAX);
     checkWhole('retentionSeconds', options.retentionSeconds, 60, RETENTION_SECONDS_MAX);
-    checkWhole('attempts', options.attempts, 1, 1_000);
+    checkWhole('attempts', options.attempts, 1, ATTEMPTS_MAX);
+    if (options.concurrency !== false) checkWhole('concurrency', options.concurrency, 1, CONCURRENCY_MAX);
     checkWhole('parts', options.parts, 1, 16);
     if (options.rateLimit !== undefined && options.rateLimit !== false) {
       checkOptions('`rateLimit`', options.rateLimit, { count: true, perSeconds: true });
@@ -113,17 +125,46 @@ export class QueueCalls {
     }
   }
 
+  /** As `call`, for a call that changes something. `close()` waits for it. */
+  write<Output>(action: string, input: object, { signal }: Cancellable): Promise<Output> {
+    const send = (): Promise<Output> =>
+      this.call<Output>(action, input, { signal }).catch((error: unknown) => {
+        throw errorOfWrite(error);
+      });
+    return this.requests.underWay(this.created({ signal }).then(send));
+  }
+
+  /** Waits at a member for up to WAIT_SECONDS_MAX. Undefined: the cluster did not answer, and it is time to ask again. */
+  async poll<Output>(
+    action: string,
+    input: object,
+    options: Pick<CallOptions, 'signal' | 'isBackground'>,
+  ): Promise<Output | undefined> {
+    try {
+      // A call that moves to another member begins its wait again.
+      const waiting = { ...options, waitMs: 2 * WAIT_SECONDS_MAX * 1000, isLongPoll: true };
+      return await this.call(action, { ...input, WaitTimeSeconds: WAIT_SECONDS_MAX }, waiting);
+    } catch (error) {
+      if (!mayPass(error)) throw error;
+      await this.requests.clock.pause(POLL_RETRY_MS, options.signal);
+      return undefined;
+    }
+  }
+
   created({ signal }: Cancellable): Promise<void> {
-    this.creating ??= this.create().catch((error: unknown) => {
-      this.creating = undefined;
-      if (failureOf(error)?.status.code !== STATUS.unimplemented) throw error;
-      throw new InvalidError(
-        'This server has no queues',
-        'Connect to a current Synod, or use an embedded member.',
-        { cause: error },
-      );
-    });
+    this.creating ??= this.create().catch((error: unknown) => this.failCreation(error));
     return orAborted(this.creating, signal);
+  }
+
+  /** From now on, calls also wait for the dead-letter queue. All do, so that they keep their order. */
+  needDeadLetterQueue(): void {
+    if (this.needsDeadLetters) return;
+    this.needsDeadLetters = true;
+    this.creating = this.creating
+      ?.then(() => this.ensureDeadLetterQueue())
+      .catch((error) => this.failCreation(error));
+    // A batch may leave later, and its call then meets the error.
+    this.creating?.catch(() => undefined);
   }
 
   /** Does not create the queue. */
@@ -153,17 +194,31 @@ export class QueueCalls {
   private async callAlone<Output>(
     action: string,
     input: object,
-    { signal, waitMs, isBackground = false, invocation = crypto.randomUUID() }: CallOptions = {},
+    { signal, waitMs, isLongPoll, isBackground = false, invocation = crypto.randomUUID() }: CallOptions = {},
   ): Promise<Output> {
     const request = { service: 'queues', action, input: { QueueUrl: this.name, ...input }, invocation };
     try {
-      return await this.requests.callOwn(request, { signal, isBackground }, waitMs);
+      const turn = isLongPoll ? undefined : this.turnOf(action, input);
+      return await this.requests.callOwn(request, { signal, isBackground }, waitMs, turn);
     } catch (cause) {
       if (!isRefusal(cause, 'InvalidAction')) throw cause;
       throw new InvalidError(`The member does not know ${action}`, 'Upgrade all members.', {
         cause: failureOf(cause),
       });
     }
+  }
+
+  /** All sends share a lane, so that they leave in their order. */
+  private turnOf(
+    action: string,
+    { Calls, Entries }: { readonly Calls?: unknown[]; readonly Entries?: unknown[] },
+  ) {
+    const lane = action.startsWith('Send') ? this.name : `${action} ${this.name}`;
+    return { lane, operations: (Calls ?? Entries)?.length ?? 1 };
+  }
+
+  async ensureDeadLetterQueue(): Promise<void> {
+    if ((await this.describe({}))?.DeadLetterQueue === undefined) await this.createDeadLetterQueue();
   }
 
   /** Undefined: it was deleted just now. */
@@ -174,7 +229,7 @@ export class QueueCalls {
   }
 
   /** A dead letter keeps its age, so this queue has the longest retention. */
-  async createDeadLetterQueue(): Promise<string> {
+  private async createDeadLetterQueue(): Promise<string> {
     const { deadLetterQueue } = this.options;
     const name =
       deadLetterQueue === undefined
@@ -192,7 +247,7 @@ export class QueueCalls {
   /** Senders and workers may come in any order: each changes only what its own options name. */
   private async create(): Promise<void> {
     const { name, options } = this;
-    const { attempts, withKeys, parts, rateLimit } = options;
+    const { attempts, withKeys, parts, rateLimit, concurrency } = options;
     const Attributes = {
       VisibilityTimeout: options.visibilitySeconds,
       MessageRetentionPeriod: options.retentionSeconds,
@@ -205,6 +260,19 @@ export class QueueCalls {
         await this.callOnce('SetQueueAttributes', { Attributes });
     }
     if (rateLimit !== undefined) await this.limitRate(rateLimit || { count: 0 });
+    if (concurrency !== undefined) await this.limitRunning(concurrency || 0);
+    if (this.needsDeadLetters) await this.ensureDeadLetterQueue();
+  }
+
+  private failCreation(error: unknown): never {
+    this.creating = undefined;
+    this.needsDeadLetters = false;
+    if (failureOf(error)?.status.code !== STATUS.unimplemented) throw error;
+    throw new InvalidError(
+      'This server has no queues',
+      'Connect to a current Synod, or use an embedded member.',
+      { cause: error },
+    );
   }
 
   private async changePlace(): Promise<void> {
@@ -225,6 +293,13 @@ export class QueueCalls {
       await this.callOnce('RegulateQueue', { RateLimit: count, RateLimitPeriodMs: perSeconds * 1000 });
   }
 
+  private async limitRunning(Concurrency: number): Promise<void> {
+    if (((await this.describe({}))?.Concurrency ?? 0) === Concurrency) return;
+    const answer = await this.callOnce<{ Concurrency?: number }>('RegulateQueue', { Concurrency });
+    if (answer.Concurrency === undefined)
+      throw new InvalidError("The member does not know a queue's `concurrency`", 'Upgrade all members.');
+  }
+
   /** @returns false if it exists with other settings */
   private async createQueue(QueueName: string, attributes: object, tags = {}): Promise<boolean> {
     const Attributes = { ...attributes, FifoQueue: QueueName.endsWith('.fifo') || undefined };
@@ -242,7 +317,14 @@ export class QueueCalls {
   }
 }
 
-function isSmall({ MessageBody = '', Result = '' }: { MessageBody?: string; Result?: string }): boolean {
+interface SizedInput {
+  readonly MessageBody?: string;
+  readonly Result?: string;
+  readonly Entries?: readonly SizedInput[];
+}
+
+function isSmall({ MessageBody = '', Result = '', Entries }: SizedInput): boolean {
+  if (Entries !== undefined) return Entries.length === 1 && Entries.every(isSmall);
   return `${MessageBody}`.length + Result.length <= BURST_TEXT_LENGTH_MAX;
 }
 
@@ -250,6 +332,15 @@ export function messageBody(data: unknown, { format }: Pick<QueueOptions, 'forma
   if (format === 'text') return data as string;
   // These are the only characters that JSON leaves as they are and a message may not have.
   return toJson('The message', data).replaceAll('\ufffe', '\\ufffe').replaceAll('\uffff', '\\uffff');
+}
+
+/** The client has repeated the call until its time was over, and any of the attempts may have arrived. */
+export function errorOfWrite(cause: unknown): unknown {
+  const remedy =
+    'Check that most members run, then call again. A second send may give a second message, unless it has an `id`.';
+  return mayPass(cause) && wasSent(cause)
+    ? new OutcomeUnknownError('the cluster did not answer in time', { cause, remedy })
+    : cause;
 }
 
 /** Whether the member answered with the error of this name. */

@@ -1,7 +1,7 @@
 /** Keeps a message hidden while a worker has it, and tells the worker when that is no longer certain. */
 import type { Timer, TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { LeaseLostError } from './errors.ts';
-import type { QueueMessage } from './queue-message.ts';
+import { isRemoval, type QueueMessage } from './queue-message.ts';
 
 /** Of the timeout: the pause between heartbeats, and how much of it the worker relies on. */
 const PAUSE_SHARE = 1 / 3;
@@ -12,11 +12,18 @@ export class MessageHeartbeat {
   private readonly message: QueueMessage<unknown>;
   private readonly seconds: number;
   private readonly clock: TimerClock;
+  private readonly onRemoved: (error: LeaseLostError) => void;
   private readonly beats: Timer;
   private deadline: Timer | undefined;
   private beating: Promise<void> | undefined;
 
-  constructor(message: QueueMessage<unknown>, seconds: number, clock: TimerClock) {
+  constructor(
+    message: QueueMessage<unknown>,
+    seconds: number,
+    clock: TimerClock,
+    onRemoved: MessageHeartbeat['onRemoved'],
+  ) {
+    this.onRemoved = onRemoved;
     this.message = message;
     this.seconds = seconds;
     this.clock = clock;
@@ -59,6 +66,8 @@ export class MessageHeartbeat {
   }
 
   private lose(error: LeaseLostError): void {
-    if (!this.message.isSettled) this.lost.abort(error);
+    if (this.message.isSettled) return;
+    this.lost.abort(error);
+    if (isRemoval(error)) this.onRemoved(error);
   }
 }

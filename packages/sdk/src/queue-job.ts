@@ -15,7 +15,7 @@ export interface JobError {
   readonly error: string;
 }
 
-/** A job as `queue.job()` and `queue.failed()` show it. */
+/** A job as `queue.job()`, `queue.jobs()` and `queue.failed()` show it. */
 export interface QueueJob<Payload = unknown> {
   readonly id: string;
   readonly state: JobState;
@@ -32,17 +32,21 @@ export interface QueueJob<Payload = unknown> {
   readonly result: unknown;
 }
 
-export function jobOf<Payload>(job: AnsweredJob, { format }: QueueOptions): QueueJob<Payload> {
+export function jobOf<Payload>(job: AnsweredJob, options: QueueOptions): QueueJob<Payload> {
   return {
     id: job.Id,
     state: job.State,
-    data: (format === 'text' ? job.Body : parsed(job.Body)) as Payload | undefined,
+    data: dataOf(job.Body, options),
     sentAt: new Date(job.SentMs),
     attempts: job.Attempts,
     errors: errorsOf(job),
     progress: parsed(job.Progress),
     result: parsed(job.Result),
   };
+}
+
+export function dataOf<Payload>(body: string | undefined, { format }: QueueOptions): Payload | undefined {
+  return (format === 'text' ? body : parsed(body)) as Payload | undefined;
 }
 
 /** @param json the attribute SynodStory of a message */
@@ -78,7 +82,7 @@ export function checkJobId(id: unknown): void {
     );
 }
 
-function parsed(json: string | undefined): unknown {
+export function parsed(json: string | undefined): unknown {
   try {
     return json === undefined ? undefined : JSON.parse(json);
   } catch {

@@ -1,10 +1,10 @@
 /** Messages that were received, and the ways to end the work on one. */
-import { ALL_ATTRIBUTES, type AnsweredMessage } from '@synod/client/queue-messages.ts';
+import { ALL_ATTRIBUTES, type AnsweredMessage, type JobRulesInput } from '@synod/client/queue-messages.ts';
 import { checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
 import type { Cancellable } from './cancellation.ts';
 import { ExhaustedError, InvalidError, LeaseLostError } from './errors.ts';
 import { op } from './operations.ts';
-import { isRefusal, type QueueCalls, VISIBILITY_SECONDS_MAX } from './queue-calls.ts';
+import { isRefusal, type QueueCalls, VISIBILITY_SECONDS_MAX, WAIT_SECONDS_MAX } from './queue-calls.ts';
 import { errorsOf, type JobError, storyIn, textOfError } from './queue-job.ts';
 import { type Operations, type Transaction, type TransactionResult, transact } from './transaction.ts';
 
@@ -25,7 +25,6 @@ const OPTIONS: OptionNames<ReceiveOptions> = {
   signal: true,
 };
 export const BATCH_MESSAGES_MAX = 10;
-export const WAIT_SECONDS_MAX = 20;
 /** Ten years. */
 export const BACKOFF_SECONDS_MAX = 3_650 * 86_400;
 /** The cluster keeps no more. */
@@ -56,6 +55,8 @@ export class QueueMessage<Payload> {
   readonly errors: readonly JobError[];
   /** @internal Whether the sender gave it an id, so that it keeps a result. */
   readonly isJob: boolean;
+  /** @internal What the sender has chosen for this job. */
+  readonly rules: JobRulesInput | undefined;
   /** @internal Whether it was acknowledged or given back, or a call for that is under way. */
   isSettled = false;
   readonly #calls: QueueCalls;
@@ -72,6 +73,7 @@ export class QueueMessage<Payload> {
     const story = storyIn(Attributes.SynodStory);
     this.id = story.Id ?? MessageId;
     this.isJob = story.Id !== undefined;
+    this.rules = story.Rules;
     this.errors = errorsOf(story);
     this.body = Body;
     this.attempt = Number(Attributes.ApproximateReceiveCount);
@@ -108,12 +110,22 @@ export class QueueMessage<Payload> {
   /** As `ack()`. A job that was sent with an `id` keeps the result, as JSON of up to 64 KiB. */
   async finish(result: unknown): Promise<void> {
     if (!this.isJob || result === undefined) return await this.ack();
-    await this.settle(this.call('FinishMessage', { Result: toJson('The result', result) }));
+    await this.settle(this.call('FinishMessage', { Result: resultText(result) }));
   }
 
-  /** Gives the message back, to be received again after the delay of up to 12 hours. */
+  /** Gives the message back, to be received again after the delay of up to 12 hours. The attempt counts, unlike with `postpone()`. */
   retry(delaySeconds = 0): Promise<void> {
     return this.settle(this.hide(delaySeconds, 'latest'));
+  }
+
+  /** Ends this attempt without counting it, as for a 429 of an API. The job runs again after the delay, of up to ten years. */
+  async postpone(seconds: number): Promise<void> {
+    if (!(typeof seconds === 'number' && seconds >= 0 && seconds <= BACKOFF_SECONDS_MAX))
+      throw new InvalidError(
+        `postpone() was given ${JSON.stringify(seconds)}`,
+        `Give a number of seconds from 0 to ${BACKOFF_SECONDS_MAX}.`,
+      );
+    await this.settle(this.call('PostponeMessage', { DelayMs: Math.ceil(seconds * 1000) }));
   }
 
   /** Ends the attempt, and keeps the error with the message. After the queue's last attempt, it is a dead letter. */
@@ -124,8 +136,7 @@ export class QueueMessage<Payload> {
     const text = textOfError(error).slice(0, ERROR_LENGTH_MAX);
     const input = { Error: text, BackoffMs: backoffSeconds * 1000, IsFinal: String(final) };
     const tell = async (): Promise<void> => {
-      if (final && (await this.#calls.describe({}))?.DeadLetterQueue === undefined)
-        await this.#calls.createDeadLetterQueue();
+      if (final) await this.#calls.ensureDeadLetterQueue();
       await this.call('FailMessage', input).catch((refusal: unknown) => {
         // A full store has no room for the text.
         if (!(refusal instanceof ExhaustedError)) throw refusal;
@@ -202,6 +213,11 @@ export class QueueMessage<Payload> {
   }
 }
 
+/** Whether the error of a heartbeat means that the message no longer exists, as after `queue.remove()`. */
+export function isRemoval({ cause }: LeaseLostError): boolean {
+  return isRefusal(cause, 'QueueDoesNotExist') || String(cause).includes('Message does not exist');
+}
+
 export async function receiveMessages<Payload>(
   calls: QueueCalls,
   options: ReceiveOptions,
@@ -226,6 +242,7 @@ export async function receiveMessages<Payload>(
       signal,
       invocation,
       waitMs,
+      isLongPoll: waitMs > 0,
       isBackground,
     });
     return Messages.map((message) => new QueueMessage(calls, message));
@@ -233,5 +250,18 @@ export async function receiveMessages<Payload>(
     // The answer may have been on its way. If this fails too, its messages come back after their timeout.
     if (signal?.aborted) await calls.callOnce('CancelReceive', {}, { invocation }).catch(() => undefined);
     throw error;
+  }
+}
+
+/** @throws InvalidError, also for a circular value, or a `toJSON()` that throws */
+function resultText(result: unknown): string {
+  try {
+    return toJson('The result', result);
+  } catch (cause) {
+    if (cause instanceof InvalidError) throw cause;
+    const [problem] = textOfError(cause).split('\n');
+    throw new InvalidError(`The result is not JSON: ${problem}`, 'Return only the data that you need.', {
+      cause,
+    });
   }
 }

@@ -1,9 +1,10 @@
 /** Receives messages and runs a handler for each, with a limit on concurrency, heartbeats, retries and a clean stop. */
+import type { Timer } from '@synod/network/timers/timer-clock.ts';
 import { checkOptions, checkWhole, type OptionNames } from './argument-checks.ts';
 import { atAbort, type Cancellable, orAborted } from './cancellation.ts';
-import { ClosedError, ExhaustedError, InvalidError, TooLargeError } from './errors.ts';
+import { ClosedError, ExhaustedError, InvalidError, TimeoutError, TooLargeError } from './errors.ts';
 import { notify } from './listeners.ts';
-import type { QueueCalls } from './queue-calls.ts';
+import { type QueueCalls, VISIBILITY_SECONDS_MAX, WAIT_SECONDS_MAX } from './queue-calls.ts';
 import { MessageHeartbeat } from './queue-heartbeat.ts';
 import { textOfError } from './queue-job.ts';
 import {
@@ -11,12 +12,11 @@ import {
   BATCH_MESSAGES_MAX,
   type QueueMessage,
   receiveMessages,
-  WAIT_SECONDS_MAX,
 } from './queue-message.ts';
 
 /**
  * The message is deleted if this returns, and retried if it throws. A job with an `id` keeps what it returns. The signal fires
- * when another worker may get the message.
+ * when another worker may get the message, when the job is removed, and at its time limit.
  */
 export type QueueHandler<Payload> = (message: QueueMessage<Payload>, signal: AbortSignal) => unknown;
 
@@ -26,6 +26,8 @@ export interface WorkOptions<Payload> extends Cancellable {
   readonly concurrency?: number;
   /** The delay after a failed attempt, which counts from 1. May be days. Default: 1, 2, 4 … seconds, up to 15 minutes. */
   readonly backoffSeconds?: (attempt: number, error: unknown) => number;
+  /** After this time, an attempt fails and its slot is free, also if the handler ignores its signal. 12 hours by default, and at most. */
+  readonly timeoutSeconds?: number;
   /** Called when a handler or a call fails. The worker goes on. Default: emits a process warning. */
   readonly onError?: (error: unknown, message: QueueMessage<Payload> | undefined) => void;
 }
@@ -33,6 +35,7 @@ export interface WorkOptions<Payload> extends Cancellable {
 const OPTIONS: OptionNames<WorkOptions<unknown>> = {
   concurrency: true,
   backoffSeconds: true,
+  timeoutSeconds: true,
   onError: true,
   signal: true,
 };
@@ -96,6 +99,7 @@ export class QueueWorker<Payload> implements AsyncDisposable {
   ): Promise<QueueWorker<Payload>> {
     checkOptions('work()', options, OPTIONS);
     checkWhole('concurrency', options.concurrency, 1, CONCURRENCY_MAX);
+    checkWhole('timeoutSeconds', options.timeoutSeconds, 1, VISIBILITY_SECONDS_MAX);
     for (const [name, given] of Object.entries({
       handler,
       backoffSeconds: options.backoffSeconds ?? doubling,
@@ -166,7 +170,7 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     const abandoned = new AbortController();
     this.running.add(abandoned);
     this.room--;
-    const settle = await this.handle(message, visibilitySeconds, abandoned.signal);
+    const settle = await this.handle(message, visibilitySeconds, abandoned);
     // The next receive follows the end of this attempt at once, so that both can share a sync.
     this.room++;
     this.wake?.();
@@ -183,24 +187,40 @@ export class QueueWorker<Payload> implements AsyncDisposable {
   private async handle(
     message: QueueMessage<Payload>,
     visibilitySeconds: number,
-    abandoned: AbortSignal,
+    abandoned: AbortController,
   ): Promise<() => Promise<void>> {
-    const heartbeat = new MessageHeartbeat(message, visibilitySeconds, this.calls.requests.clock);
+    const { clock } = this.calls.requests;
+    const heartbeat = new MessageHeartbeat(message, visibilitySeconds, clock, (error) =>
+      abandoned.abort(error),
+    );
     const { signal } = heartbeat.lost;
-    atAbort([abandoned], () => heartbeat.lost.abort(abandoned.reason));
+    const limit = this.limitTime(message, abandoned);
+    atAbort([abandoned.signal], () => heartbeat.lost.abort(abandoned.signal.reason));
     try {
-      const result = await orAborted(Promise.resolve(this.handler(message, signal)), abandoned);
+      const result = await orAborted(Promise.resolve(this.handler(message, signal)), abandoned.signal);
       // A handler that returns after its signal may have left its work undone.
       signal.throwIfAborted();
       if (message.isSettled) this.checkUnkept(message, result);
       return () => this.finish(message, result);
     } catch (error) {
-      if (abandoned.aborted) return () => message.release();
+      if (abandoned.signal.reason instanceof ClosedError) return () => message.release();
       this.report(error, message);
       return () => this.fail(message, error);
     } finally {
+      clock.clear(limit);
       await heartbeat.stop();
     }
+  }
+
+  private limitTime(message: QueueMessage<Payload>, abandoned: AbortController): Timer {
+    const chosen = message.rules?.TimeoutSeconds ?? this.options.timeoutSeconds;
+    const seconds = chosen ?? VISIBILITY_SECONDS_MAX;
+    return this.calls.requests.clock.setTimeout(() => {
+      // Without a chosen limit, a handler may acknowledge its message and then work on.
+      if (chosen === undefined && message.isSettled) return;
+      const remedy = 'Find out what the handler waits for, or raise `timeoutSeconds`.';
+      abandoned.abort(new TimeoutError(`The job has not ended within ${seconds} s`, { remedy }));
+    }, seconds * 1000);
   }
 
   /** The work is done, so a result that cannot be kept does not make it run again. */
@@ -235,12 +255,14 @@ export class QueueWorker<Payload> implements AsyncDisposable {
   private fail(message: QueueMessage<Payload>, error: unknown): Promise<void> {
     // By name, because each entry point of the package has its own copy of the class.
     if ((error as Error | undefined)?.name === 'DoNotRetryError') return message.fail(error, { final: true });
-    const isLast = message.attempt === this.settings.lastAttempt;
+    const isLast = message.attempt === (message.rules?.Attempts ?? this.settings.lastAttempt);
     return message.fail(error, { backoffSeconds: isLast ? 0 : this.backoffOf(message, error) });
   }
 
   /** A mistake in `backoffSeconds` must not lose the handler's error. */
   private backoffOf(message: QueueMessage<Payload>, error: unknown): number {
+    const own = message.rules?.BackoffSeconds;
+    if (own !== undefined) return own[message.attempt - 1] ?? own.at(-1) ?? 0;
     try {
       const seconds = (this.options.backoffSeconds ?? doubling)(message.attempt, error);
       if (seconds >= 0) return Math.min(Math.ceil(seconds), BACKOFF_SECONDS_MAX);

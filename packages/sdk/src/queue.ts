@@ -1,38 +1,75 @@
 /** A durable work queue. Clients of Amazon SQS see the same queue under the same name. */
-import { type AnsweredJob, type AnsweredMessage, hasEnded, sendInput } from '@synod/client/queue-messages.ts';
-import { checkOptions, checkWhole, type OptionNames } from './argument-checks.ts';
-import type { Cancellable } from './cancellation.ts';
-import { InvalidError, JobFailedError, mayPass, OutcomeUnknownError } from './errors.ts';
-import { isRefusal, messageBody, QueueCalls, type QueueOptions } from './queue-calls.ts';
-import { checkJobId, errorsOf, type JobError, jobOf, type QueueJob, storyIn } from './queue-job.ts';
 import {
-  type QueueMessage,
-  type ReceiveOptions,
-  receiveMessages,
-  WAIT_SECONDS_MAX,
-} from './queue-message.ts';
+  type AnsweredJob,
+  type AnsweredMessage,
+  type AnsweredRecurringJob,
+  hasEnded,
+  JOB_STATES,
+  type SentJob,
+} from '@synod/client/queue-messages.ts';
+import { checkChoice, checkOptions, checkWhole, type OptionNames } from './argument-checks.ts';
+import type { Cancellable } from './cancellation.ts';
+import { InvalidError, JobFailedError } from './errors.ts';
+import { errorOfWrite, isRefusal, QueueCalls, type QueueOptions } from './queue-calls.ts';
+import { followJobs, type JobEvent } from './queue-events.ts';
+import {
+  checkJobId,
+  dataOf,
+  errorsOf,
+  type JobError,
+  type JobState,
+  jobOf,
+  type QueueJob,
+  storyIn,
+} from './queue-job.ts';
+import { type QueueMessage, type ReceiveOptions, receiveMessages } from './queue-message.ts';
+import {
+  BulkSend,
+  JOB_OPTIONS,
+  type JobOptions,
+  type JobToSend,
+  jobInput,
+  SEND_OPTIONS,
+  type SendOptions,
+  type SentCounts,
+} from './queue-sends.ts';
 import type { QueueHandler, QueueWorker, WorkOptions } from './queue-worker.ts';
-import { type Requests, wasSent } from './requests.ts';
+import type { Requests } from './requests.ts';
 
-/** What `queue.send()` takes. */
-export interface SendOptions extends Cancellable {
-  /**
-   * Makes the message a job with this id: 1 to 128 ASCII characters without spaces. While the queue knows the id, another send
-   * with it has no effect. The job keeps its result.
-   */
-  readonly id?: string;
-  /** How long the queue knows the id and the result after the job has ended. A day by default, and at most a year. */
-  readonly keepSeconds?: number;
-  /** How long the message stays hidden, up to ten years. Not in a FIFO queue. */
-  readonly delayMs?: number;
-  /** From 0, the default, to 9. Higher ones are received first. */
-  readonly priority?: number;
-  /** In a FIFO queue, the messages of a group are worked on one by one, in order. In other queues, groups take turns. */
-  readonly group?: string;
-  /** A FIFO queue takes one message with this id in five minutes. */
-  readonly deduplicationId?: string;
-  /** Up to ten texts beside the data, such as the id of a trace. A priority counts as one. */
-  readonly attributes?: Readonly<Record<string, string>>;
+/** What `queue.jobs()` takes. */
+export interface JobListOptions extends Cancellable {
+  /** The jobs of a page, up to 1,000. 100 by default. */
+  readonly limit?: number;
+  /** The `next` of the page before. */
+  readonly from?: string | undefined;
+}
+
+/** What `queue.jobs()` resolves with. */
+export interface JobPage<Payload> {
+  readonly jobs: QueueJob<Payload>[];
+  /** Undefined: this is the last page. */
+  readonly next: string | undefined;
+}
+
+/** What `queue.setRecurring()` takes: either `pattern` or `everySeconds`. */
+export interface RecurringOptions extends JobOptions, Cancellable {
+  /** A cron pattern, such as `0 3 * * *`. */
+  readonly pattern?: string;
+  /** Of the pattern: an IANA name such as `Europe/Berlin`. Default: UTC. */
+  readonly timeZone?: string;
+  /** A period, which counts from when it was first set. */
+  readonly everySeconds?: number;
+}
+
+/** A recurring job as `queue.recurring()` shows it. */
+export interface RecurringJob<Payload = unknown> {
+  readonly id: string;
+  /** Undefined if the body is not JSON. */
+  readonly data: Payload | undefined;
+  readonly pattern: string | undefined;
+  readonly timeZone: string | undefined;
+  readonly everySeconds: number | undefined;
+  readonly nextAt: Date;
 }
 
 /** How many messages a queue has in each state. */
@@ -54,19 +91,15 @@ export interface PeekedMessage {
   readonly errors: readonly JobError[];
 }
 
-const SEND_OPTIONS: OptionNames<SendOptions> = {
-  id: true,
-  keepSeconds: true,
-  delayMs: true,
-  priority: true,
-  group: true,
-  deduplicationId: true,
-  attributes: true,
+const RECURRING_OPTIONS: OptionNames<RecurringOptions> = {
+  pattern: true,
+  timeZone: true,
+  everySeconds: true,
+  ...JOB_OPTIONS,
   signal: true,
 };
 const PEEK_PAGE_MESSAGES = 100;
-const RESULT_RETRY_MS = 1_000;
-const KEEP_SECONDS_MAX = 366 * 86_400;
+const PAGE_JOBS = { usual: 100, max: 1_000 } as const;
 
 /** Made by `synod.queue()`. */
 export class Queue<Payload> {
@@ -82,23 +115,34 @@ export class Queue<Payload> {
   /** Resolves with the id of the message once a majority of its group's hosts has it on disk. Concurrent sends share their syncs. */
   async send(data: Payload, options: SendOptions = {}): Promise<string> {
     checkOptions('send()', options, SEND_OPTIONS);
-    checkWhole('priority', options.priority, 0, 9);
-    const { delayMs = 0 } = options;
-    if (!Number.isFinite(delayMs) || delayMs < 0)
-      throw new InvalidError(`\`delayMs\` is ${delayMs}`, 'Give a number of milliseconds, 0 or more.');
-    const input = sendInput(this.name, messageBody(data, this.calls.options), options);
-    const { id, keepSeconds } = options;
-    checkWhole('keepSeconds', keepSeconds, 0, KEEP_SECONDS_MAX);
-    if (id === undefined && keepSeconds !== undefined)
+    const input = jobInput(this.calls, data, options);
+    if (input.Rules !== undefined || input.Replace) return (await this.sendOne(input, options)).Id;
+    const action = input.Id === undefined ? 'SendMessage' : 'SendJob';
+    const { MessageId } = await this.calls.write<{ MessageId: string }>(action, input, options);
+    return input.Id ?? MessageId;
+  }
+
+  /** As `send()`. Resolves with false if the job was a duplicate, because the queue knows its `id` or its `deduplicationId`. */
+  async trySend(data: Payload, options: SendOptions): Promise<boolean> {
+    checkOptions('trySend()', options, SEND_OPTIONS);
+    return (await this.sendOne(jobInput(this.calls, data, options), options)).IsDuplicate !== true;
+  }
+
+  /**
+   * Sends any number of jobs in their order, such as `[{ data, id }]`, and holds only a few thousand at a time. It is not atomic:
+   * SendManyError says how many are stored.
+   */
+  async sendMany(
+    jobs: Iterable<JobToSend<Payload>> | AsyncIterable<JobToSend<Payload>>,
+    options: Cancellable = {},
+  ): Promise<SentCounts> {
+    checkOptions('sendMany()', options, { signal: true });
+    if (!(Symbol.iterator in Object(jobs) || Symbol.asyncIterator in Object(jobs)))
       throw new InvalidError(
-        '`keepSeconds` is given without `id`',
-        'Only a job with an id is kept after its end.',
+        'sendMany() was given no list',
+        'Give an array or an iterable of objects such as { data }.',
       );
-    if (id === undefined)
-      return (await this.write<{ MessageId: string }>('SendMessage', input, options)).MessageId;
-    checkJobId(id);
-    await this.write('SendJob', { ...input, Id: id, KeepSeconds: keepSeconds }, options);
-    return id;
+    return await this.calls.requests.underWay(new BulkSend(this.calls, options).run(jobs));
   }
 
   /** Starts a worker that runs the handler for each message, until it is stopped. */
@@ -151,18 +195,8 @@ export class Queue<Payload> {
   /** Waits for the result of a job that was sent with an `id`, also through outages. Rejects with JobFailedError if it fails for good. */
   async result<Result = unknown>(id: string, { signal }: Cancellable = {}): Promise<Result> {
     checkJobId(id);
-    const { clock } = this.calls.requests;
     for (;;) {
-      const answer = await this.calls
-        .call<{ Job?: AnsweredJob }>(
-          'GetJob',
-          { Id: id, WaitTimeSeconds: WAIT_SECONDS_MAX },
-          { signal, waitMs: 2 * WAIT_SECONDS_MAX * 1000 },
-        )
-        .catch(async (error: unknown) => {
-          if (!mayPass(error)) throw error;
-          await clock.pause(RESULT_RETRY_MS, signal);
-        });
+      const answer = await this.calls.poll<{ Job?: AnsweredJob }>('GetJob', { Id: id }, { signal });
       if (answer === undefined) continue;
       if (answer.Job === undefined)
         throw new InvalidError(
@@ -184,12 +218,85 @@ export class Queue<Payload> {
     } while (page.NextToken !== undefined);
   }
 
+  /** A page of the jobs in one state, in the order sent. Only jobs with an `id` are kept as `done` or `expired`, in the order of their ids. */
+  async jobs(state: JobState, options: JobListOptions = {}): Promise<JobPage<Payload>> {
+    checkChoice('state', String(state), JOB_STATES);
+    checkOptions('jobs()', options, { limit: true, from: true, signal: true });
+    const { limit = PAGE_JOBS.usual, signal } = options;
+    checkWhole('limit', limit, 1, PAGE_JOBS.max);
+    const jobs: QueueJob<Payload>[] = [];
+    let next = options.from;
+    do {
+      const input = { State: state, MaxResults: limit - jobs.length, NextToken: next };
+      const page = await this.calls.call<{ Jobs: AnsweredJob[]; NextToken?: string }>('ListJobs', input, {
+        signal,
+      });
+      jobs.push(...page.Jobs.map((job) => jobOf<Payload>(job, this.calls.options)));
+      next = page.NextToken;
+    } while (next !== undefined && jobs.length < limit);
+    return { jobs, next };
+  }
+
+  /**
+   * The progress, results and failures of all workers from now on: `for await (const event of await queue.events())`. The loop
+   * ends when the signal fires or the connection closes.
+   */
+  async events(options: Cancellable = {}): Promise<AsyncGenerator<JobEvent>> {
+    checkOptions('events()', options, { signal: true });
+    return await followJobs(this.calls, options);
+  }
+
+  /**
+   * Makes the cluster send a job at each due time, with the id `ID@TIME`. Replaces the recurring job with this id, of up to 100
+   * characters. The same schedule keeps its next due time, so an application may call this at each start.
+   */
+  async setRecurring(id: string, data: Payload, options: RecurringOptions): Promise<void> {
+    checkJobId(id);
+    checkOptions('setRecurring()', options, RECURRING_OPTIONS);
+    const { pattern: Pattern, timeZone: TimeZone, everySeconds: EverySeconds } = options;
+    const input = { ...jobInput(this.calls, data, { ...options, id }), Pattern, TimeZone, EverySeconds };
+    await this.calls.write('SetRecurringJob', input, options);
+  }
+
+  /** The recurring jobs, in the order of their ids: `for await (const job of queue.recurring())`. */
+  async *recurring({ signal }: Cancellable = {}): AsyncGenerator<RecurringJob<Payload>> {
+    let page: { Jobs: AnsweredRecurringJob[]; NextToken?: string } = { Jobs: [] };
+    do {
+      page = await this.calls.call(
+        'ListRecurringJobs',
+        { MaxResults: PAGE_JOBS.max, NextToken: page.NextToken },
+        { signal },
+      );
+      for (const {
+        Id: id,
+        Body,
+        Pattern: pattern,
+        TimeZone: timeZone,
+        EverySeconds: everySeconds,
+        DueMs,
+      } of page.Jobs)
+        yield {
+          id,
+          data: dataOf(Body, this.calls.options),
+          pattern,
+          timeZone,
+          everySeconds,
+          nextAt: new Date(DueMs),
+        };
+    } while (page.NextToken !== undefined);
+  }
+
+  /** Ends a recurring job. The jobs that it has sent stay. False: there was none. */
+  removeRecurring(id: string, options: Cancellable = {}): Promise<boolean> {
+    return this.changeJob('RemoveRecurringJob', id, options);
+  }
+
   /** Runs a job now. A dead letter gets all its attempts again, and a delay or a backoff ends. False: there was nothing to do. */
   retry(id: string, options: Cancellable = {}): Promise<boolean> {
     return this.changeJob('RetryJob', id, options);
   }
 
-  /** Removes a job in any state, and frees its id. The signal of its handler fires at the next heartbeat. False: there was none. */
+  /** Removes a job in any state, and frees its id. At the next heartbeat, its handler's signal fires and its slot is free. False: there was none. */
   remove(id: string, options: Cancellable = {}): Promise<boolean> {
     return this.changeJob('RemoveJob', id, options);
   }
@@ -206,12 +313,12 @@ export class Queue<Payload> {
 
   /** No worker of any process gets a message until `resume()`. Sends go on, handlers finish, and messages still age. */
   async pause(options: Cancellable = {}): Promise<void> {
-    await this.write('RegulateQueue', { IsPaused: 'true' }, options);
+    await this.calls.write('RegulateQueue', { IsPaused: 'true' }, options);
   }
 
   /** Ends a pause. */
   async resume(options: Cancellable = {}): Promise<void> {
-    await this.write('RegulateQueue', { IsPaused: 'false' }, options);
+    await this.calls.write('RegulateQueue', { IsPaused: 'false' }, options);
   }
 
   /** Whether `pause()` holds. */
@@ -231,12 +338,12 @@ export class Queue<Payload> {
     return { ready: count(''), inFlight: count('NotVisible'), delayed: count('Delayed') };
   }
 
-  /** Deletes all messages, also those that are delayed or in flight. */
+  /** Deletes all messages, also those that are delayed or in flight. Recurring jobs stay. */
   async purge(options: Cancellable = {}): Promise<void> {
-    await this.write('PurgeQueue', {}, options);
+    await this.calls.write('PurgeQueue', {}, options);
   }
 
-  /** Deletes the queue with its messages. Its next use, also by a running worker, creates it again. */
+  /** Deletes the queue with its messages and recurring jobs. Its next use, also by a running worker, creates it again. */
   async delete({ signal }: Cancellable = {}): Promise<void> {
     await this.calls.callOnce('DeleteQueue', {}, { signal }).catch((error: unknown) => {
       if (!isRefusal(error, 'QueueDoesNotExist')) throw errorOfWrite(error);
@@ -245,34 +352,20 @@ export class Queue<Payload> {
 
   private async changeJob(action: string, id: string, options: Cancellable): Promise<boolean> {
     checkJobId(id);
-    return (await this.write<{ Count: number }>(action, { Id: id }, options)).Count > 0;
+    return (await this.calls.write<{ Count: number }>(action, { Id: id }, options)).Count > 0;
   }
 
   private async changeFailed(action: string, options: Cancellable): Promise<number> {
     let total = 0;
     let page: { Count: number; NextToken?: string } = { Count: 0 };
     do {
-      page = await this.write(action, { NextToken: page.NextToken }, options);
+      page = await this.calls.write(action, { NextToken: page.NextToken }, options);
       total += page.Count;
     } while (page.NextToken !== undefined);
     return total;
   }
 
-  private write<Output>(action: string, input: object, { signal }: Cancellable): Promise<Output> {
-    const { calls } = this;
-    const send = (): Promise<Output> =>
-      calls.call<Output>(action, input, { signal }).catch((error: unknown) => {
-        throw errorOfWrite(error);
-      });
-    return calls.requests.underWay(calls.created({ signal }).then(send));
+  private async sendOne(input: object, options: Cancellable): Promise<SentJob> {
+    return (await this.calls.write<{ Jobs: [SentJob] }>('SendJobs', { Entries: [input] }, options)).Jobs[0];
   }
-}
-
-/** The client has repeated the call until its time was over, and any of the attempts may have arrived. */
-function errorOfWrite(cause: unknown): unknown {
-  const remedy =
-    'Check that most members run, then call again. A second send may give a second message, unless it has an `id`.';
-  return mayPass(cause) && wasSent(cause)
-    ? new OutcomeUnknownError('the cluster did not answer in time', { cause, remedy })
-    : cause;
 }

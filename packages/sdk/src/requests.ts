@@ -11,6 +11,7 @@ import type { PartialMessage } from '@synod/client/protobuf/message-type.ts';
 import type { Rpc } from '@synod/client/rpc.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
+import { CallPacer, type Pace } from './call-pacer.ts';
 import { type Cancellable, orAborted } from './cancellation.ts';
 import {
   AccessDeniedError,
@@ -49,6 +50,7 @@ export class Requests {
   readonly running = new Set<Stoppable>();
   /** The calls that began since the last `callsEnded`, without those that wait by design. */
   private calls = new CallCount();
+  private readonly pacer: CallPacer;
   /** Fires when `close()` is called. Nothing begins by itself after that. */
   readonly stopping: AbortSignal;
   private readonly stop = new AbortController();
@@ -61,6 +63,7 @@ export class Requests {
   constructor(client: EtcdClient, owner?: Requests) {
     this.client = client;
     this.prefix = client.options.keyPrefix ?? '';
+    this.pacer = owner?.pacer ?? new CallPacer(client);
     this.stopping = owner?.stopping ?? this.stop.signal;
     this.closed = owner?.closed ?? this.closing.signal;
   }
@@ -123,12 +126,15 @@ export class Requests {
     { input, ...named }: { service: string; action: string; input: object; invocation?: string },
     options: Cancellable & Pick<EtcdCallOptions, 'isBackground'>,
     waitMs?: number,
+    turn?: Omit<Pace, 'bytes'>,
   ): Promise<Output> {
-    const { output } = await this.call(OWN_CALL, { ...named, input: JSON.stringify(input) }, options, waitMs);
+    const text = JSON.stringify(input);
+    const pace = turn && { ...turn, bytes: text.length };
+    const { output } = await this.call(OWN_CALL, { ...named, input: text }, options, waitMs, pace);
     return JSON.parse(output);
   }
 
-  /** @internal @throws SynodError, or the signal's reason */
+  /** @internal A call that waits by design is not paced by default. @throws SynodError, or the signal's reason */
   call<Request, Response>(
     rpc: Rpc<Request, Response>,
     request: PartialMessage<Request>,
@@ -138,12 +144,16 @@ export class Requests {
       stale,
     }: Cancellable & Pick<EtcdCallOptions, 'isBackground'> & { stale?: boolean } = {},
     waitMs?: number,
+    pace = waitMs ? undefined : paceOf(rpc, request),
   ): Promise<Response> {
+    const ask = (): Promise<Response> =>
+      this.closed.aborted || signal?.aborted
+        ? Promise.reject(signal?.reason ?? new ClosedError())
+        : this.client.call(rpc, request, { signal, waitMs, isBackground, takesStale: stale });
     const send = async (): Promise<Response> => {
       signal?.throwIfAborted();
       if (this.closed.aborted) throw new ClosedError();
-      const options = { signal, waitMs, isBackground, takesStale: stale };
-      const answer = orAborted(this.client.call(rpc, request, options), signal);
+      const answer = orAborted(pace === undefined ? ask() : this.pacer.run(pace, ask), signal);
       const forget = waitMs ? undefined : this.calls.begin();
       try {
         return await answer;
@@ -159,6 +169,21 @@ export class Requests {
     };
     return CALLS.hasSubscribers ? CALLS.tracePromise(send, { method: rpc.path }) : send();
   }
+}
+
+interface WrittenValues {
+  readonly value?: { readonly length: number };
+  readonly success?: readonly { readonly request_put?: WrittenValues }[];
+}
+
+/** Only the values of a put or a transaction can be large. */
+function paceOf({ path: lane }: Pick<Rpc, 'path'>, request: unknown): Pace {
+  const { value, success = [] } = request as WrittenValues;
+  const bytes = success.reduce(
+    (sum, { request_put: put }) => sum + (put?.value?.length ?? 0),
+    value?.length ?? 0,
+  );
+  return { lane, operations: success.length || 1, bytes };
 }
 
 /**

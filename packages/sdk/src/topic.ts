@@ -7,7 +7,7 @@ import {
   topicInput,
 } from '@synod/client/topic-messages.ts';
 import { checkChoice, checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
-import type { Cancellable } from './cancellation.ts';
+import { type Cancellable, orAborted } from './cancellation.ts';
 import { InvalidError, mayPass, OutcomeUnknownError } from './errors.ts';
 import type { Queue } from './queue.ts';
 import { isRefusal, messageBody, QueueCalls } from './queue-calls.ts';
@@ -67,6 +67,8 @@ export class Topic<Payload> {
   readonly name: string;
   private readonly requests: Requests;
   private readonly options: TopicOptions;
+  /** Ends with the first publish, which may create the topic. Later ones would overtake it meanwhile. */
+  private firstEnded: Promise<unknown> | undefined;
 
   /** @internal Use `synod.topic()`. */
   constructor(requests: Requests, name: string, options: TopicOptions) {
@@ -90,8 +92,11 @@ export class Topic<Payload> {
     checkOptions('publish()', options, PUBLISH_OPTIONS);
     checkWhole('priority', options.priority, 0, 9);
     const input = publishInput(this.name, messageBody(data, this.options), options);
-    return (await this.requests.underWay(this.use<{ MessageId: string }>('Publish', input, options)))
-      .MessageId;
+    const publish = () => this.use<{ MessageId: string }>('Publish', input, options);
+    const published = this.firstEnded ? orAborted(this.firstEnded, options.signal).then(publish) : publish();
+    // Its own caller gets the error.
+    this.firstEnded ??= published.catch(() => undefined);
+    return (await this.requests.underWay(published)).MessageId;
   }
 
   /** From now on, the queue gets the messages of this topic. Creates the queue if it is missing, and replaces an earlier filter. */
@@ -164,7 +169,10 @@ export class Topic<Payload> {
     const input = { TopicArn: this.requests.plainName(this.name), ...fields };
     const request = { service: 'queues', action, input, invocation: crypto.randomUUID() };
     try {
-      return await this.requests.callOwn(request, { signal }, waitMs);
+      return await this.requests.callOwn(request, { signal }, waitMs, {
+        lane: `${action} ${this.name}`,
+        operations: 1,
+      });
     } catch (cause) {
       if (!isRefusal(cause, 'InvalidAction')) throw cause;
       throw new InvalidError('The member has no topics', 'Upgrade all members.', { cause });

@@ -3,8 +3,15 @@
  * would take a sum past 2^53 or spill over in the key of a row (S10).
  */
 import { JOB_ID_LENGTH_MAX, PRIORITY_MAX, QUEUE_TIME_MS_MAX } from './limits.ts';
-import type { Letter, MessageStory, NewMessage, PartAddress, QueueCommand } from './queue-commands.ts';
-import { ROW_NUMBER_MAX } from './queue-rows.ts';
+import type {
+  Letter,
+  MessageStory,
+  NewJob,
+  NewMessage,
+  PartAddress,
+  QueueCommand,
+} from './queue-commands.ts';
+import { ROW_NUMBER_MAX, RULES_MARK } from './queue-rows.ts';
 
 /** Of delays, timeouts, ages and counts of receives. As milliseconds, it is more than a century. */
 export const AMOUNT_MAX = 2 ** 42;
@@ -18,14 +25,28 @@ export function isInRange(command: QueueCommand, clock: { readonly nowMs: number
     case 'configure':
     case 'drop':
       return command.queue <= ROW_NUMBER_MAX;
-    case 'regulate': {
+    case 'regulate':
+    case 'regulateRunning': {
       const { perMs = 1 } = command.gate.limit ?? {};
       return command.queue <= ROW_NUMBER_MAX && perMs >= 1 && perMs <= AMOUNT_MAX;
     }
     case 'send':
       return command.messages.every(isMessage);
     case 'sendJob':
-      return isMessage(command.message) && isJob(command);
+      return isNewJob(command);
+    case 'sendJobs':
+      return command.jobs.every(({ job }) => isNewJob(job));
+    case 'setRecurring':
+      return isNewJob(command.recurring.job) && command.recurring.dueMs <= ROW_NUMBER_MAX;
+    case 'removeRecurring':
+      return command.id.length <= JOB_ID_LENGTH_MAX;
+    case 'recur':
+      return command.runs.every(
+        ({ queue, id, job, nextMs = 0 }) =>
+          Math.max(queue, nextMs) <= ROW_NUMBER_MAX && id.length <= JOB_ID_LENGTH_MAX && isNewJob(job),
+      );
+    case 'postpone':
+      return command.delayMs <= AMOUNT_MAX;
     case 'fail':
       return command.backoffMs <= AMOUNT_MAX && isAddress(command.deadLetters?.to);
     case 'remove':
@@ -48,8 +69,12 @@ function isMessage({ delayMs, priority }: NewMessage): boolean {
   return delayMs <= AMOUNT_MAX && priority <= PRIORITY_MAX;
 }
 
+function isNewJob(job: NewJob): boolean {
+  return isMessage(job.message) && isJob(job);
+}
+
 function isJob({ id, keepMs }: Pick<MessageStory, 'id' | 'keepMs'>): boolean {
-  return id.length <= JOB_ID_LENGTH_MAX && keepMs <= AMOUNT_MAX;
+  return id.length <= JOB_ID_LENGTH_MAX && id !== RULES_MARK && keepMs <= AMOUNT_MAX;
 }
 
 function isLetter({ receives, ageMs, priority, source, story }: Letter): boolean {

@@ -12,11 +12,11 @@ import {
   type JobFailure,
   type JobRemoval,
   type JobSend,
+  type JobsSend,
   type Letter,
   MESSAGE_ID_BYTES,
   type MessageMove,
-  type MessageStory,
-  type NewMessage,
+  type NewJob,
   type PartAddress,
   type PartCommand,
   type QueueHide,
@@ -28,12 +28,13 @@ import {
   type ReceiptOutcome,
   type TakenMessage,
 } from './queue-commands.ts';
-import type { QueuePart } from './queue-part.ts';
+import { isHeld, type QueuePart } from './queue-part.ts';
 import type { QueueStore } from './queue-store.ts';
 import { EMPTY_STORY } from './stories.ts';
 
 type History = Pick<Letter, 'receives' | 'firstReceivedMs' | 'ageMs' | 'source'>;
 const NO_HISTORY: History = { receives: 0, firstReceivedMs: 0, ageMs: 0, source: 0 };
+const NO_JOB: Omit<NewJob, 'message'> = { id: '', keepMs: 0, sentMs: 0 };
 /** The answer to a send, as it is remembered with the invocation. */
 const ANSWER = rowOf(1, listOf(fieldsOf<AcceptedMessage>({ number: COUNT, firstId: optional(LATIN1) })));
 
@@ -83,6 +84,18 @@ export class Deliveries {
         return { kind: 'queueMoved', count: hasten(part, command.number) ? 1 : 0 };
       case 'remove':
         return { kind: 'queueMoved', count: this.remove(part, command) };
+      case 'sendJobs':
+        return this.sendJobs(part, command);
+      case 'postpone':
+        return outcomeOf(this.postpone(part, command.receipt, command.delayMs));
+      case 'follow':
+        this.store.events.follow(command.queue, this.stamp);
+        return { kind: 'queueDone' };
+      case 'setRecurring':
+        this.store.recurring.set(command.queue, command.recurring, this.stamp);
+        return { kind: 'queueDone' };
+      case 'removeRecurring':
+        return { kind: 'queueMoved', count: this.store.recurring.remove(command.queue, command.id) ? 1 : 0 };
       default:
         return unreachable(command);
     }
@@ -93,8 +106,7 @@ export class Deliveries {
     const message = part.shelf.get(number);
     if (message === undefined || fence > message.fence) return 'gone';
     if (demand !== 'any' && fence < message.fence) return 'stale';
-    const isHeld = message.status === 'inFlight' && message.since !== 'failed';
-    return demand === 'held' && !isHeld ? 'stale' : message;
+    return demand === 'held' && !isHeld(message) ? 'stale' : message;
   }
 
   settle(part: QueuePart, receipt: Receipt, demand: ReceiptDemand, result?: string): ReceiptOutcome {
@@ -113,7 +125,10 @@ export class Deliveries {
     const messages = numbers.flatMap((number) => part.shelf.get(number) ?? []);
     const isUntouched = (message: MessageState): boolean =>
       message.fence === fence && (message.since === 'taken' || message.since === 'repeated');
-    return messages.length === numbers.length && messages.every(isUntouched) ? messages : undefined;
+    if (messages.length < numbers.length || !messages.every(isUntouched)) return undefined;
+    // U9: if their timeout has ended, other messages may have taken their place.
+    const returned = messages.filter((message) => !isHeld(message)).length;
+    return returned === 0 || part.held + returned <= part.gate.runningMax ? messages : undefined;
   }
 
   private get stamp(): number {
@@ -129,31 +144,51 @@ export class Deliveries {
 
   private sendJob(part: QueuePart, { invocation, message, id, keepMs, sentMs }: JobSend): QueueOutcome {
     if (part.job(id) !== undefined) return { kind: 'queueSent', messages: [] };
-    return this.send(part, { invocation, messages: [message] }, { ...EMPTY_STORY, id, keepMs, sentMs });
+    return this.send(part, { invocation, messages: [message] }, { id, keepMs, sentMs });
+  }
+
+  private sendJobs(part: QueuePart, { invocation, jobs }: JobsSend): QueueOutcome {
+    const { deduplications, invocations } = this.store;
+    const first = invocations.get(invocation);
+    if (first !== undefined) return { kind: 'queueJobsSent', duplicates: answerIn(first) };
+    if (invocations.isFull || deduplications.isFull) return { kind: 'queueBusy' };
+    const duplicates: AcceptedMessage[] = [];
+    for (const [number, { job, mode }] of jobs.entries()) {
+      if (mode === 'replace') part.replace(job);
+      else if (mode === 'duplicate' || (job.id !== '' && part.job(job.id) !== undefined))
+        duplicates.push({ number, firstId: undefined });
+      else {
+        const { firstId } = this.accept(part, job);
+        if (firstId !== undefined) duplicates.push({ number, firstId });
+      }
+    }
+    const value = duplicates.length === 0 ? '' : latin1Decode(ANSWER.encode(duplicates));
+    if (invocation !== '') invocations.remember({ stamp: this.stamp, id: invocation, value });
+    return { kind: 'queueJobsSent', duplicates };
   }
 
   private send(
     part: QueuePart,
     { invocation, messages }: Pick<QueueSend, 'invocation' | 'messages'>,
-    story?: MessageStory,
+    job = NO_JOB,
   ): QueueOutcome {
     const { deduplications, invocations } = this.store;
     const { isOrdered } = part.facts.settings;
     if ((isOrdered ? deduplications : invocations).isFull) return { kind: 'queueBusy' };
     const first = invocation === '' ? undefined : invocations.get(invocation);
-    if (first !== undefined)
-      return { kind: 'queueSent', messages: first === '' ? [] : ANSWER.decode(latin1Encode(first)) };
+    if (first !== undefined) return { kind: 'queueSent', messages: answerIn(first) };
     // The answer of a queue without order follows from the invocation alone.
     const keepsAnswer = isOrdered && invocation !== '' && this.store.isRevised();
     if (keepsAnswer && invocations.isFull) return { kind: 'queueBusy' };
-    const accepted = messages.map((message) => this.accept(part, message, story));
+    const accepted = messages.map((message) => this.accept(part, { ...job, message }));
     const value = keepsAnswer ? latin1Decode(ANSWER.encode(accepted)) : '';
     if (invocation !== '') invocations.remember({ stamp: this.stamp, id: invocation, value });
     return { kind: 'queueSent', messages: accepted };
   }
 
-  private accept(part: QueuePart, message: NewMessage, story: MessageStory | undefined): AcceptedMessage {
-    if (message.deduplication === '') return this.add(part, message, story);
+  private accept(part: QueuePart, job: NewJob): AcceptedMessage {
+    const { message } = job;
+    if (message.deduplication === '') return { number: part.send(job), firstId: undefined };
     // With the shelf, so that a purge forgets the ids (Q19).
     const id = pack([part.shelf.id], latin1Encode(message.deduplication));
     const first = this.store.deduplications.get(id);
@@ -161,31 +196,10 @@ export class Deliveries {
       const reader = new ByteReader(latin1Encode(first));
       return { number: reader.varint(), firstId: first.slice(reader.offset) };
     }
-    const accepted = this.add(part, message, story);
+    const accepted = { number: part.send(job), firstId: undefined };
     const value = pack([accepted.number], message.content.subarray(0, MESSAGE_ID_BYTES));
     this.store.deduplications.remember({ stamp: this.stamp, id, value });
     return accepted;
-  }
-
-  private add(
-    part: QueuePart,
-    { content, strand, priority, delayMs }: NewMessage,
-    story: MessageStory | undefined,
-  ): AcceptedMessage {
-    const { queue, settings } = part.facts;
-    part.facts.sent++;
-    const letter = {
-      queue,
-      content,
-      strand,
-      priority,
-      receives: 0,
-      firstReceivedMs: 0,
-      ageMs: 0,
-      source: 0,
-      story,
-    };
-    return { number: part.add(letter, this.stamp, settings.isOrdered ? 0 : delayMs), firstId: undefined };
   }
 
   private repeat(part: QueuePart, { attempt, hiddenMs }: QueueTake): MessageState[] | undefined {
@@ -221,18 +235,21 @@ export class Deliveries {
     return messages;
   }
 
-  /** The next messages, after those that were received too often have left for the dead-letter queue (Q20). */
-  private nextAlive(part: QueuePart, { count, deadLetters }: QueueTake): MessageState[] {
+  /** The next messages, after those that get no further attempt have left: for a successor, or as dead letters (Q20). */
+  private nextAlive(part: QueuePart, { count, deadLetters: asked }: QueueTake): MessageState[] {
     const room = Math.min(count, part.room);
-    if (deadLetters === undefined || !this.reaches(deadLetters.to)) return part.order.next(room);
+    const deadLetters = asked !== undefined && this.reaches(asked.to) ? asked : undefined;
+    // Each queue delivers a message once, or it would circle between two queues that name each other.
+    const isOver = (message: MessageState): boolean =>
+      message.hasSuccessor ||
+      (message.fence !== 0 && deadLetters !== undefined && isUsedUp(part, message, deadLetters));
     for (let round = 0; round < DEAD_LETTER_ROUNDS_MAX; round++) {
       const messages = part.order.next(room);
-      // Each queue delivers a message once, or it would circle between two queues that name each other.
-      const dead = messages.filter(
-        ({ receives, fence }) => fence !== 0 && receives >= deadLetters.receivesMax,
-      );
-      if (dead.length === 0) return messages;
-      for (const message of dead) this.deadLetter(part, message, deadLetters.to);
+      const over = messages.filter(isOver);
+      if (over.length === 0) return messages;
+      for (const message of over)
+        if (deadLetters === undefined || message.hasSuccessor) part.giveWay(message);
+        else this.deadLetter(part, message, deadLetters.to);
     }
     return [];
   }
@@ -244,6 +261,7 @@ export class Deliveries {
     // A hastened message has left its delay before its age began.
     const ownAgeMs = bornMs === 0 ? 0 : Math.max(0, this.store.clock.nowMs - bornMs);
     const ageMs = facts.settings.isOrdered ? 0 : broughtAgeMs + ownAgeMs;
+    part.announce(message, 'failed', part.storyOf(message)?.failures.at(-1)?.error);
     this.forward(part, message, to, { receives, firstReceivedMs, ageMs, source: facts.queue });
     facts.deadLettered++;
   }
@@ -252,14 +270,13 @@ export class Deliveries {
     const message = this.find(part, receipt, 'held');
     if (typeof message === 'string') return message;
     part.tell(message, { ...(part.storyOf(message) ?? EMPTY_STORY), progress });
+    part.announce(message, 'progress', progress);
     return 'done';
   }
 
   private fail(part: QueuePart, { receipt, failure, backoffMs, deadLetters }: JobFailure): ReceiptOutcome {
-    const message = this.find(part, receipt, 'latest');
+    const message = this.openAttempt(part, receipt);
     if (typeof message === 'string') return message;
-    // The call was repeated, or the receipt is made up.
-    if (message.since === 'failed' || message.fence === 0 || message.receives === 0) return 'done';
     if (failure === undefined) {
       message.since = 'failed';
       message.receives--;
@@ -269,10 +286,39 @@ export class Deliveries {
     const story = part.storyOf(message) ?? EMPTY_STORY;
     const kept = story.failures.length < FAILURES_KEPT ? story.failures : story.failures.toSpliced(1, 1);
     part.tell(message, { ...story, failures: [...kept, { ...failure, attempt: message.receives }] });
-    if (deadLetters && message.receives >= deadLetters.receivesMax && this.reaches(deadLetters.to))
+    if (
+      deadLetters &&
+      !message.hasSuccessor &&
+      isUsedUp(part, message, deadLetters) &&
+      this.reaches(deadLetters.to)
+    ) {
       this.deadLetter(part, message, deadLetters.to);
-    else part.backOff(message, backoffMs, this.stamp);
+      return 'done';
+    }
+    part.announce(message, 'retrying', failure.error);
+    this.backOff(part, message, backoffMs);
     return 'done';
+  }
+
+  private postpone(part: QueuePart, receipt: Receipt, delayMs: number): ReceiptOutcome {
+    const message = this.openAttempt(part, receipt);
+    if (typeof message === 'string') return message;
+    message.receives--;
+    this.backOff(part, message, delayMs);
+    return 'done';
+  }
+
+  /** The message of the latest receipt, unless its attempt has ended. */
+  private openAttempt(part: QueuePart, receipt: Receipt): MessageState | ReceiptOutcome {
+    const message = this.find(part, receipt, 'latest');
+    if (typeof message === 'string') return message;
+    // The call was repeated, or the receipt is made up.
+    return message.since === 'failed' || message.fence === 0 || message.receives === 0 ? 'done' : message;
+  }
+
+  private backOff(part: QueuePart, message: MessageState, backoffMs: number): void {
+    if (message.hasSuccessor) part.giveWay(message);
+    else part.backOff(message, backoffMs, this.stamp);
   }
 
   private remove(part: QueuePart, { numbers, ended }: JobRemoval): number {
@@ -295,6 +341,8 @@ export class Deliveries {
     const message = this.find(part, receipt, demand);
     if (typeof message === 'string') return message;
     if (message.status !== 'inFlight') return 'done';
+    // U9: a new timeout would make a message that backs off count as held.
+    if (!isHeld(message) && part.held >= part.gate.runningMax) return 'stale';
     const heldMs = message.takenMs === 0 ? 0 : this.store.clock.nowMs - message.takenMs;
     // Clients count in whole seconds.
     if (heldMs - (heldMs % 1000) + receipt.hiddenMs > HIDDEN_MS_MAX) return 'tooLong';
@@ -347,6 +395,19 @@ export class Deliveries {
       );
     else this.store.outbox.post(group, letter);
   }
+}
+
+/** A limit of 0 means that the worker wants no further attempt. Otherwise the job's own limit beats that of its queue. */
+function isUsedUp(
+  part: QueuePart,
+  message: MessageState,
+  { receivesMax }: { readonly receivesMax: number },
+): boolean {
+  return receivesMax === 0 || message.receives >= (part.storyOf(message)?.rules?.attempts || receivesMax);
+}
+
+function answerIn(remembered: string): readonly AcceptedMessage[] {
+  return remembered === '' ? [] : ANSWER.decode(latin1Encode(remembered));
 }
 
 function hasten(part: QueuePart, number: number): boolean {

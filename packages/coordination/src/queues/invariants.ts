@@ -5,7 +5,7 @@ import type { QueuePart } from './queue-part.ts';
 import type { QueueClock, QueueStore } from './queue-store.ts';
 
 /** O(messages). */
-export function assertQueueInvariants({ parts, clock, deadlines, highestQueue }: QueueStore): void {
+export function assertQueueInvariants({ parts, clock, deadlines, highestQueue, stories }: QueueStore): void {
   assert(
     deadlines.nextMs === Math.min(...Array.from(parts.values(), (part) => part.nextTickMs)),
     'U4: the next tick is due when the first part needs it',
@@ -18,6 +18,11 @@ export function assertQueueInvariants({ parts, clock, deadlines, highestQueue }:
     assert(!shelves.has(part.shelf.id), 'no two parts share a shelf');
     shelves.add(part.shelf.id);
     assertPart(part, clock);
+    for (const message of part.shelf.from(0))
+      assert(
+        message.hasSuccessor === (stories.successorOf(part.shelf.id, message) !== undefined),
+        'U11: a message knows of its successor',
+      );
   }
 }
 

@@ -10,6 +10,9 @@ export const JOBS_VERSION = 5;
 /** The cluster version from which jobs that came together share rows. */
 export const SHARED_ROWS_VERSION = 11;
 
+/** The cluster version that has the rules of one job, replacing, postponing, a limit of running jobs, events and recurring jobs. */
+export const JOB_RULES_VERSION = 14;
+
 /** Queues in a cluster. Past it, no queue is created. */
 export const QUEUES_MAX = 10_000;
 
@@ -26,6 +29,12 @@ export const AGEING_BACKOFF_MS_MAX = 60 * 60 * 1000;
 export const FAILURES_KEPT = 10;
 
 export const JOB_ID_LENGTH_MAX = 128;
+
+/** The events that a part keeps for its followers, and for how long after the last `follow`. Past either, they miss events. */
+export const EVENTS_KEPT = { bytes: 16 * 1024 * 1024, ms: 600_000 } as const;
+
+/** A recurring job catches up on each due time of this period. One job stands for all older ones. */
+export const CATCH_UP_MS = 300_000;
 
 /** Leaves room below 2^53 for the longest delay. */
 export const QUEUE_TIME_MS_MAX = 2 ** 52;

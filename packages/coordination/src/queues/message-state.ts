@@ -24,6 +24,8 @@ export interface MessageState {
   hasStory: boolean;
   /** A story without progress and failures. Any other has a row in stories.ts. */
   shortStory: MessageStory | undefined;
+  /** A job has replaced this one during an attempt, and begins when this one ends. */
+  hasSuccessor: boolean;
   receives: number;
   /** The stamp of the latest take. 0: there was none. Only rises. */
   fence: number;
@@ -45,6 +47,8 @@ const SINCE = ['taken', 'repeated', 'changed', 'failed'] as const;
 const HAS_STORY = 128;
 /** Another bit there, from SHARED_ROWS_VERSION on. The short story follows that byte. */
 const HAS_SHORT_STORY = 64;
+/** A third one, from JOB_RULES_VERSION on. */
+const HAS_SUCCESSOR = 32;
 
 /** Written out, because a table of fields would take several times as long for each message. */
 export const MESSAGE_STATE: FieldCodec<MessageState> = {
@@ -56,8 +60,10 @@ export const MESSAGE_STATE: FieldCodec<MessageState> = {
     writer.varint(message.source);
     writer.varint(message.broughtAgeMs);
     STATUS.write(writer, message.status);
-    const { hasStory, shortStory } = message;
-    writer.u8(SINCE.indexOf(message.since) + (hasStory ? HAS_STORY : 0) + (shortStory ? HAS_SHORT_STORY : 0));
+    const { hasStory, shortStory, hasSuccessor } = message;
+    const bits =
+      (hasStory ? HAS_STORY : 0) + (shortStory ? HAS_SHORT_STORY : 0) + (hasSuccessor ? HAS_SUCCESSOR : 0);
+    writer.u8(SINCE.indexOf(message.since) + bits);
     if (shortStory !== undefined) STORY.write(writer, shortStory);
     writer.varint(message.receives);
     writer.varint(message.fence);
@@ -76,7 +82,7 @@ export const MESSAGE_STATE: FieldCodec<MessageState> = {
     const broughtAgeMs = reader.varint();
     const status = STATUS.read(reader);
     const marks = reader.u8();
-    const since = SINCE[marks % HAS_SHORT_STORY];
+    const since = SINCE[marks % HAS_SUCCESSOR];
     if (since === undefined) throw new MalformedBytes(`a message with the marks ${marks}`);
     return {
       number,
@@ -89,6 +95,7 @@ export const MESSAGE_STATE: FieldCodec<MessageState> = {
       since,
       hasStory: marks >= HAS_STORY,
       shortStory: marks & HAS_SHORT_STORY ? STORY.read(reader) : undefined,
+      hasSuccessor: (marks & HAS_SUCCESSOR) !== 0,
       receives: reader.varint(),
       fence: reader.varint(),
       firstReceivedMs: reader.varint(),

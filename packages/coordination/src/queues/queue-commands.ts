@@ -15,6 +15,15 @@ export type QueueCommand = { readonly module: 'queues' } & (
       readonly settings: PartSettings;
       readonly gate: GateRules;
     }
+  /** As `regulate`, whose bytes have no place for `runningMax`. */
+  | {
+      readonly kind: 'regulateRunning';
+      readonly queue: number;
+      readonly settings: PartSettings;
+      readonly gate: Required<GateRules>;
+    }
+  /** Sends the jobs of due times, except those that were sent before (U10). */
+  | { readonly kind: 'recur'; readonly runs: readonly DueRun[] }
   /** Deletes the part for good: a late `configure` does not bring it back. */
   | { readonly kind: 'drop'; readonly queue: number }
   /** Takes letters from the outbox of another group, except those that were taken before. `fromGroup` is their series (outbox.ts). */
@@ -46,7 +55,57 @@ export type JobCommand =
   | { readonly kind: 'finish'; readonly queue: number; readonly receipt: Receipt; readonly result: string }
   /** Ends the delay or the backoff of a message. */
   | { readonly kind: 'hasten'; readonly queue: number; readonly number: number }
-  | JobRemoval;
+  | JobRemoval
+  | JobsSend
+  /** Ends the latest attempt without counting it. The message comes back after the delay. */
+  | { readonly kind: 'postpone'; readonly queue: number; readonly receipt: Receipt; readonly delayMs: number }
+  /** Makes the part keep its events for a while. */
+  | { readonly kind: 'follow'; readonly queue: number }
+  /** Adds a recurring job, or replaces the one with its id. The same schedule keeps its due time. */
+  | { readonly kind: 'setRecurring'; readonly queue: number; readonly recurring: Omit<Recurrence, 'stamp'> }
+  | { readonly kind: 'removeRecurring'; readonly queue: number; readonly id: string };
+
+export interface NewJob extends Pick<MessageStory, 'id' | 'keepMs' | 'sentMs' | 'rules'> {
+  readonly message: NewMessage;
+}
+
+export interface JobsSend {
+  readonly kind: 'sendJobs';
+  readonly queue: number;
+  readonly invocation: string;
+  /** `replace`: a job with the same id gives way (U11). `duplicate`: the sender's member has found the id in another part. */
+  readonly jobs: readonly { readonly job: NewJob; readonly mode: 'add' | 'replace' | 'duplicate' }[];
+}
+
+export interface Recurrence {
+  /** The leader makes the job of each due time from it. */
+  readonly job: NewJob;
+  /** Only the server reads it. */
+  readonly schedule: string;
+  /** The next due time, since 1970. */
+  readonly dueMs: number;
+  /** Of the command that has last written it. */
+  readonly stamp: number;
+}
+
+export interface DueRun {
+  readonly queue: number;
+  /** These two name the recurring job as the leader has read it. The run is void if it has changed since. */
+  readonly id: string;
+  readonly stamp: number;
+  readonly job: NewJob;
+  /** The due time after this one. Undefined: there is none, and the recurring job ends. */
+  readonly nextMs: number | undefined;
+}
+
+/** What a sender has chosen for one job. These beat the settings of its queue and of its worker. */
+export interface JobRules {
+  /** After this many receives it becomes a dead letter. 0: as its queue says. */
+  readonly attempts: number;
+  /** Only workers read these two. 0 and an empty list: as the worker says. */
+  readonly timeoutMs: number;
+  readonly backoffsMs: readonly number[];
+}
 
 /** Sends a message, unless the part knows its id (U7). */
 export interface JobSend extends Pick<MessageStory, 'id' | 'keepMs' | 'sentMs'> {
@@ -89,6 +148,7 @@ export interface MessageStory {
   readonly progress: string;
   /** The first and the latest ones, oldest first. */
   readonly failures: readonly FailedAttempt[];
+  readonly rules?: JobRules | undefined;
 }
 
 export interface FailedAttempt {
@@ -102,6 +162,8 @@ export interface GateRules {
   readonly isPaused: boolean;
   /** At most `count` messages are received in any `perMs`. */
   readonly limit: { readonly count: number; readonly perMs: number } | undefined;
+  /** Receivers hold at most this many messages at once. */
+  readonly runningMax?: number;
 }
 
 export interface PartSettings {
@@ -247,9 +309,11 @@ export type QueueOutcome =
   | { readonly kind: 'queueOutOfRange' }
   /** `messages` is empty for a repeated invocation in a queue without order. */
   | { readonly kind: 'queueSent'; readonly messages: readonly AcceptedMessage[] }
+  /** Each `number` is a place in the command's list of jobs. */
+  | { readonly kind: 'queueJobsSent'; readonly duplicates: readonly AcceptedMessage[] }
   | { readonly kind: 'queueTaken'; readonly messages: readonly TakenMessage[] }
   | { readonly kind: 'queueReceipts'; readonly outcomes: readonly ReceiptOutcome[] }
-  /** How many messages were moved, hastened or removed. */
+  /** How many messages were moved, hastened or removed, or how many runs were sent. */
   | { readonly kind: 'queueMoved'; readonly count: number }
   | { readonly kind: 'queueTickVoid' };
 

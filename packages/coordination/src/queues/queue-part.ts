@@ -5,14 +5,22 @@ import type { Backend, BackendReader } from '../backend/backend.ts';
 import { SortedPairs } from '../order/sorted-pairs.ts';
 import { rowOf } from '../state/field-codec.ts';
 import type { LoadSteps } from '../state/load-steps.ts';
+import { present } from '../state/present.ts';
+import type { JobEvents, LoggedEvent } from './job-events.ts';
 import { AGEING_BACKOFF_MS_MAX, IN_FLIGHT_MAX, QUEUE_TIME_MS_MAX, URGENT_RECEIVES_MAX } from './limits.ts';
 import { MessageOrder } from './message-order.ts';
 import { MessageShelf } from './message-shelf.ts';
 import type { MessageState, MessageStatus } from './message-state.ts';
-import type { Letter, MessageStory, PartSettings } from './queue-commands.ts';
+import {
+  type Letter,
+  MESSAGE_ID_BYTES,
+  type MessageStory,
+  type NewJob,
+  type PartSettings,
+} from './queue-commands.ts';
 import { FACTS_TABLE, rowKey, SECTION, SETTINGS } from './queue-rows.ts';
 import { ReceiveGate } from './receive-gate.ts';
-import type { JobOutcome, JobRecord, Stories } from './stories.ts';
+import { EMPTY_STORY, type JobOutcome, type JobRecord, type Stories } from './stories.ts';
 
 /** Durable. The numbers only rise. */
 export interface PartFacts {
@@ -59,6 +67,9 @@ export interface StampTime {
 export interface GroupWideParts {
   readonly backend: Backend;
   readonly stories: Stories;
+  readonly events: JobEvents;
+  /** Of the current command. */
+  readonly stamp: () => number;
   readonly isRevised: () => boolean;
 }
 
@@ -74,6 +85,8 @@ export class QueuePart {
   readonly deadLetters = new Map<number, number>();
   private readonly backend: Backend;
   private readonly stories: Stories;
+  private readonly events: JobEvents;
+  private readonly stamp: () => number;
   private readonly isRevised: () => boolean;
   /** The numbers of messages that await a tick. */
   private readonly awaiting = new Set<number>();
@@ -83,8 +96,14 @@ export class QueuePart {
   private readonly births = new SortedPairs();
 
   /** It has no messages before `load`. @param rows has the row of its gate */
-  constructor({ backend, stories, isRevised }: GroupWideParts, facts: PartFacts, rows: BackendReader) {
+  constructor(
+    { backend, stories, events, stamp, isRevised }: GroupWideParts,
+    facts: PartFacts,
+    rows: BackendReader,
+  ) {
     this.stories = stories;
+    this.events = events;
+    this.stamp = stamp;
     this.gate = new ReceiveGate(backend, facts.queue, rows);
     this.isRevised = isRevised;
     this.backend = backend;
@@ -109,7 +128,7 @@ export class QueuePart {
 
   /** How many more they may get now. */
   get room(): number {
-    return Math.min(IN_FLIGHT_MAX - this.held, this.gate.room);
+    return Math.max(0, Math.min(Math.min(IN_FLIGHT_MAX, this.gate.runningMax) - this.held, this.gate.room));
   }
 
   get awaitsTick(): boolean {
@@ -134,6 +153,11 @@ export class QueuePart {
     return isOrdered ? delayMs : 0;
   }
 
+  /** When the age of the oldest message was 0, in queue time. */
+  get oldestBirthMs(): number {
+    return this.births.firstRank;
+  }
+
   /** Undefined if there are only delayed messages, or ones that came since the last tick. */
   get oldest(): MessageState | undefined {
     const first = this.births.first();
@@ -155,6 +179,64 @@ export class QueuePart {
     this.shelf.save(message);
   }
 
+  /** Tells the followers of the queue, if it has any. */
+  announce(message: MessageState, kind: LoggedEvent['kind'], text = ''): void {
+    const { queue } = this.facts;
+    if (!this.events.logs.has(queue)) return;
+    const content = present(this.shelf.content(message.number), 'a stored message has its content');
+    const messageId = content.subarray(0, MESSAGE_ID_BYTES);
+    this.events.add(queue, {
+      kind,
+      id: this.storyOf(message)?.id ?? '',
+      messageId,
+      attempt: message.receives,
+      text,
+    });
+  }
+
+  /** Adds a message that is new to the cluster. @returns its number */
+  send({ message: { content, strand, priority, delayMs }, id, keepMs, sentMs, rules }: NewJob): number {
+    const { queue, settings } = this.facts;
+    const story =
+      id === '' && rules === undefined ? undefined : { ...EMPTY_STORY, id, keepMs, sentMs, rules };
+    const letter = {
+      queue,
+      content,
+      strand,
+      priority,
+      receives: 0,
+      firstReceivedMs: 0,
+      ageMs: 0,
+      source: 0,
+      story,
+    };
+    this.facts.sent++;
+    return this.add(letter, this.stamp(), settings.isOrdered ? 0 : delayMs);
+  }
+
+  /** The job takes the place of the message with its id. If a receiver holds that message, the job waits for its end (U11). */
+  replace(job: NewJob): void {
+    const record = this.job(job.id);
+    const message =
+      record === undefined || record.end !== undefined ? undefined : this.shelf.indexed(record.number);
+    if (message !== undefined && isHeld(message)) {
+      this.stories.setSuccessor(this.shelf.id, message, job);
+      this.shelf.save(message);
+      return;
+    }
+    if (message !== undefined) {
+      this.remove(message);
+      this.facts.deleted++;
+    }
+    this.send(job);
+  }
+
+  /** Ends a message that has a successor, in place of a further attempt. */
+  giveWay(message: MessageState): void {
+    this.remove(message, 'moved');
+    this.facts.deleted++;
+  }
+
   /** @param delayMs besides the shared delay. Undefined: the message is ready at once @returns its number */
   add(letter: Letter, stamp: number, delayMs?: number): number {
     const message: MessageState = {
@@ -168,6 +250,7 @@ export class QueuePart {
       since: 'changed',
       hasStory: false,
       shortStory: undefined,
+      hasSuccessor: false,
       receives: letter.receives,
       fence: 0,
       firstReceivedMs: letter.firstReceivedMs,
@@ -182,9 +265,11 @@ export class QueuePart {
     return message.number;
   }
 
-  /** A job keeps its id with the outcome, if one is given. */
+  /** A job keeps its id with the outcome, if one is given. Without an outcome, its successor goes too. */
   remove(message: MessageState, outcome?: JobOutcome, result?: string): void {
     assert(this.counts[message.status] > 0, 'a removed message was counted');
+    if (outcome === 'done' || outcome === 'expired') this.announce(message, outcome, result);
+    const successor = outcome && message.hasSuccessor && this.stories.successorOf(this.shelf.id, message);
     this.stories.end(this.shelf.id, message, outcome, result);
     this.countDeadLetter(message, -1);
     this.forgetDeadline(message);
@@ -193,6 +278,7 @@ export class QueuePart {
     this.counts[message.status]--;
     this.order.removed(message);
     this.shelf.remove(message.number);
+    if (successor) this.send(successor);
   }
 
   /** Hides a message for a time that counts from the command with this stamp. 0 makes it ready (Q6). */
@@ -320,6 +406,11 @@ export class QueuePart {
     this.backingOff.delete(number);
     if (status !== 'ready' && awaits === 0) this.deadlines[status].delete(dueMs, number);
   }
+}
+
+/** Whether a receiver has the message. */
+export function isHeld({ status, since }: MessageState): boolean {
+  return status === 'inFlight' && since !== 'failed';
 }
 
 function birthOf({ bornMs, broughtAgeMs }: MessageState): number {

@@ -1,13 +1,26 @@
 /** The tables of queues, and the keys and shared fields of their rows. All numbers are part of the store's format. */
 
-import { BYTES, COUNT, FLAG, fieldsOf, LATIN1, listOf, optional } from '@synod/consensus/bytes/fields.ts';
+import {
+  BYTES,
+  COUNT,
+  type FieldCodec,
+  FLAG,
+  fieldsOf,
+  LATIN1,
+  listOf,
+  optional,
+} from '@synod/consensus/bytes/fields.ts';
+import { joined } from '@synod/consensus/bytes/writer.ts';
 import type { ScanOptions } from '../backend/backend.ts';
 import { TEXT } from '../state/field-codec.ts';
 import type {
   FailedAttempt,
   GateRules,
+  JobRules,
   Letter,
   MessageStory,
+  NewJob,
+  NewMessage,
   NumberedLetter,
   PartSettings,
 } from './queue-commands.ts';
@@ -41,6 +54,12 @@ export const SECTION = {
   recentEnds: 9,
   keptEnds: 10,
   openEnds: 11,
+  successors: 12,
+  eventLogs: 13,
+  events: 14,
+  recurring: 15,
+  dueTimes: 16,
+  droppedRecurring: 17,
 } as const;
 
 const FIRST_BYTES = 4;
@@ -54,6 +73,11 @@ export function rowKey(first: number, second: number): Uint8Array {
   writeNumber(key, first, FIRST_BYTES);
   writeNumber(key, second, KEY_BYTES);
   return key;
+}
+
+/** A section and two numbers, below 2^48 each. */
+export function pairKey(section: number, first: number, second: number): Uint8Array {
+  return joined([rowKey(section, first), rowKey(0, second)]);
 }
 
 function writeNumber(key: Uint8Array, number: number, end: number): void {
@@ -76,12 +100,29 @@ export const SETTINGS = fieldsOf<PartSettings>({
   delayMs: COUNT,
 });
 
-export const GATE_RULES = fieldsOf<GateRules>({
-  isPaused: FLAG,
-  limit: optional(fieldsOf({ count: COUNT, perMs: COUNT })),
+const GATE_FIELDS = { isPaused: FLAG, limit: optional(fieldsOf({ count: COUNT, perMs: COUNT })) };
+export const GATE_RULES = fieldsOf<Omit<GateRules, 'runningMax'>>(GATE_FIELDS);
+export const GATE_RULES_WITH_RUNNING = fieldsOf<Required<GateRules>>({ ...GATE_FIELDS, runningMax: COUNT });
+
+export const NEW_MESSAGE = fieldsOf<NewMessage>({
+  content: BYTES,
+  strand: COUNT,
+  priority: COUNT,
+  delayMs: COUNT,
+  deduplication: LATIN1,
 });
 
-export const STORY = fieldsOf<MessageStory>({
+const RULES = fieldsOf<JobRules>({ attempts: COUNT, timeoutMs: COUNT, backoffsMs: listOf(COUNT) });
+
+export const NEW_JOB = fieldsOf<NewJob>({
+  message: NEW_MESSAGE,
+  id: LATIN1,
+  keepMs: COUNT,
+  sentMs: COUNT,
+  rules: optional(RULES),
+});
+
+const PLAIN_STORY = fieldsOf<Omit<MessageStory, 'rules'>>({
   id: LATIN1,
   keepMs: COUNT,
   sentMs: COUNT,
@@ -89,6 +130,24 @@ export const STORY = fieldsOf<MessageStory>({
   progress: TEXT,
   failures: listOf(fieldsOf<FailedAttempt>({ attempt: COUNT, wallMs: COUNT, error: TEXT })),
 });
+
+/** No job has this id. A story with rules is an empty story with it, then the rules, then the story itself. */
+export const RULES_MARK = '\0';
+const MARK_STORY = { id: RULES_MARK, keepMs: 0, sentMs: 0, moves: 0, progress: '', failures: [] };
+
+export const STORY: FieldCodec<MessageStory> = {
+  write(writer, story) {
+    if (story.rules !== undefined) {
+      PLAIN_STORY.write(writer, MARK_STORY);
+      RULES.write(writer, story.rules);
+    }
+    PLAIN_STORY.write(writer, story);
+  },
+  read(reader) {
+    const story = PLAIN_STORY.read(reader);
+    return story.id === RULES_MARK ? { rules: RULES.read(reader), ...PLAIN_STORY.read(reader) } : story;
+  },
+};
 
 const LETTER_FIELDS = {
   queue: COUNT,

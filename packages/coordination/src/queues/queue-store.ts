@@ -7,6 +7,7 @@ import { rowOf } from '../state/field-codec.ts';
 import { eachRow, type LoadSteps } from '../state/load-steps.ts';
 import { present } from '../state/present.ts';
 import { AMOUNT_MAX } from './command-ranges.ts';
+import { JobEvents } from './job-events.ts';
 import {
   DEDUPLICATION_WINDOW_MS,
   DROPPED_KEPT,
@@ -17,6 +18,7 @@ import {
 import { MessageShelf } from './message-shelf.ts';
 import { QueueOutbox } from './outbox.ts';
 import {
+  type DueRun,
   type GateRules,
   type Letter,
   type PartSettings,
@@ -26,6 +28,7 @@ import {
 import { PART_ROW, type PartFacts, QueuePart } from './queue-part.ts';
 import { FACTS_TABLE, rowKey, rowsOf, SECTION, secondOf } from './queue-rows.ts';
 import { RecentIds } from './recent-ids.ts';
+import { RecurringJobs } from './recurring-jobs.ts';
 import { Stories } from './stories.ts';
 
 /** Durable. All numbers only rise. */
@@ -66,6 +69,9 @@ export class QueueStore {
   readonly deadlines = new PartDeadlines();
   readonly outbox: QueueOutbox;
   readonly stories: Stories;
+  readonly events: JobEvents;
+  readonly recurring: RecurringJobs;
+  readonly stamp = (): number => this.clock.stamp;
   readonly invocations: RecentIds;
   readonly deduplications: RecentIds;
   readonly attempts: RecentIds;
@@ -85,7 +91,9 @@ export class QueueStore {
     this.isRevised = isRevised;
     this.backend = backend;
     this.outbox = new QueueOutbox(backend);
-    this.stories = new Stories(backend, () => this.clock.stamp, sharesRows);
+    this.stories = new Stories(backend, this.stamp, sharesRows);
+    this.events = new JobEvents(backend);
+    this.recurring = new RecurringJobs(backend);
     const callsOf = (name: keyof typeof EARLIER_WINDOWS_MS) =>
       new RecentIds(backend, {
         section: SECTION[name],
@@ -100,8 +108,9 @@ export class QueueStore {
     this.windows = [this.invocations, this.deduplications, this.attempts];
   }
 
-  get hasOldShelves(): boolean {
-    return this.oldShelves.length > 0;
+  /** Whether rows of purged or deleted queues wait for ticks to remove them. */
+  get hasGarbage(): boolean {
+    return this.oldShelves.length > 0 || this.recurring.hasDropped;
   }
 
   /** Lets go of all that grows with the messages. Only a load may follow. */
@@ -158,6 +167,8 @@ export class QueueStore {
     this.highestQueue = Math.max(dropped === undefined ? 0 : secondOf(dropped.key), ...this.parts.keys());
     this.outbox.load();
     this.stories.timers.load();
+    this.events.load();
+    this.recurring.load();
   }
 
   /** Writes nothing before the first command, so a cluster without queues has the rows of older releases. */
@@ -167,6 +178,7 @@ export class QueueStore {
     this.backend.put(FACTS_TABLE, rowKey(SECTION.clock, 0), CLOCK_ROW.encode(this.clock));
     this.storeParts(Number.POSITIVE_INFINITY);
     this.stories.timers.store();
+    this.events.store();
     for (const window of this.windows) window.store();
   }
 
@@ -203,6 +215,14 @@ export class QueueStore {
     part.add({ ...letter, source: 0 }, this.clock.stamp, isOrdered ? 0 : Math.min(delayMs, AMOUNT_MAX));
   }
 
+  /** @returns whether the run has sent its job. It sends none if the queue knows the job's id. */
+  recur(run: DueRun): boolean {
+    const part = this.recurring.advance(run, this.clock.stamp) ? this.edit(run.queue) : undefined;
+    if (part === undefined || part.job(run.job.id) !== undefined) return false;
+    part.send(run.job);
+    return true;
+  }
+
   hasDropped(queue: number): boolean {
     return this.backend.get(FACTS_TABLE, rowKey(SECTION.dropped, queue)) !== undefined;
   }
@@ -229,6 +249,7 @@ export class QueueStore {
     const part = this.edit(queue);
     part?.gate.set(undefined);
     if (part !== undefined) this.closePart(part);
+    this.recurring.drop(queue);
     this.backend.remove(FACTS_TABLE, rowKey(SECTION.parts, queue));
     this.backend.put(FACTS_TABLE, rowKey(SECTION.dropped, queue), NUMBER_ROW.encode(this.clock.stamp));
     this.highestQueue = Math.max(this.highestQueue, queue);
@@ -249,6 +270,8 @@ export class QueueStore {
     // Equal shares: a queue with many due messages does not delay the others.
     const share = Math.ceil(MESSAGES_A_TICK_MAX / busy.length);
     let count = this.sweep() + this.stories.passTime(time, nowMs, MESSAGES_A_TICK_MAX);
+    count +=
+      this.recurring.sweep(MESSAGES_A_TICK_MAX) + this.events.passTime(time, nowMs, MESSAGES_A_TICK_MAX);
     for (const part of busy) {
       this.edit(part.facts.queue);
       part.learnTime(time);

@@ -70,10 +70,10 @@ export class QueueTimekeeper implements LeaderWork {
   };
 
   private neededPauseMs(): number {
-    const { deadlines, windows, stories, clock, hasOldShelves } = this.queues.store;
-    if (hasOldShelves) return 0;
+    const { deadlines, windows, stories, events, clock, hasGarbage } = this.queues.store;
+    if (hasGarbage) return 0;
     let dueMs = deadlines.nextMs;
-    for (const ids of [...windows, stories.timers]) {
+    for (const ids of [...windows, stories.timers, events]) {
       if (ids.awaitsTick) return 0;
       dueMs = Math.min(dueMs, ids.nextExpiryMs);
     }

@@ -1,7 +1,6 @@
 /** Queues as a module of the state, and their commands as bytes in the log. It runs in group 0 and in groups of its own. */
 import { MalformedBytes } from '@synod/consensus';
 import {
-  BYTES,
   COUNT,
   type FieldCodec,
   FLAG,
@@ -18,22 +17,34 @@ import { commandTable } from '../state/command-table.ts';
 import { TEXT } from '../state/field-codec.ts';
 import type { StateModule } from '../state/state-module.ts';
 import { versionsModule } from '../versions/versions-module.ts';
-import { JOBS_VERSION, REVISED_IN, SHARED_ROWS_VERSION } from './limits.ts';
+import { JOB_RULES_VERSION, JOBS_VERSION, REVISED_IN, SHARED_ROWS_VERSION } from './limits.ts';
 import type {
+  DueRun,
+  JobsSend,
   MessageMove,
-  NewMessage,
+  NewJob,
   PartAddress,
   QueueCommand,
   QueueResult,
   Receipt,
   ReceiptDemand,
 } from './queue-commands.ts';
-import { GATE_RULES, LETTER_WITH_STORY, NUMBERED_LETTER, SETTINGS } from './queue-rows.ts';
+import {
+  GATE_RULES,
+  GATE_RULES_WITH_RUNNING,
+  LETTER_WITH_STORY,
+  NEW_JOB,
+  NEW_MESSAGE,
+  NUMBERED_LETTER,
+  SETTINGS,
+} from './queue-rows.ts';
 import { QueueTimekeeper } from './queue-timekeeper.ts';
 import { QUEUE_TABLES, Queues } from './queues.ts';
 
 /** About what a message takes in the store besides its content. */
 const MESSAGE_BYTES = 96;
+
+const BULK_KINDS = new Set<QueueCommand['kind']>(['send', 'sendJob', 'sendJobs', 'setRecurring', 'recur']);
 
 const RECEIPT_FIELDS = { number: COUNT, fence: COUNT };
 const RECEIPT = fieldsOf<Receipt>(RECEIPT_FIELDS);
@@ -41,12 +52,16 @@ const RECEIPTS = listOf(RECEIPT);
 const DEMAND = oneOf<ReceiptDemand>('any', 'latest', 'held');
 const ADDRESS = fieldsOf<PartAddress>({ queue: COUNT, group: optional(COUNT) });
 const DEAD_LETTERS = optional(fieldsOf({ receivesMax: COUNT, to: ADDRESS }));
-const NEW_MESSAGE = fieldsOf<NewMessage>({
-  content: BYTES,
-  strand: COUNT,
-  priority: COUNT,
-  delayMs: COUNT,
-  deduplication: LATIN1,
+const SENT_JOB = fieldsOf<JobsSend['jobs'][number]>({
+  job: NEW_JOB,
+  mode: oneOf('add', 'replace', 'duplicate'),
+});
+const DUE_RUN = fieldsOf<DueRun>({
+  queue: COUNT,
+  id: LATIN1,
+  stamp: COUNT,
+  job: NEW_JOB,
+  nextMs: optional(COUNT),
 });
 const TRANSACTION: FieldCodec<TransactionCommand> = {
   write: keyspaceModule.write,
@@ -114,6 +129,16 @@ export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
     ],
     regulate: [222, { queue: COUNT, settings: SETTINGS, gate: GATE_RULES }],
     adoptStories: [223, { fromGroup: COUNT, letters: listOf(LETTER_WITH_STORY) }],
+    sendJobs: [191, { queue: COUNT, invocation: LATIN1, jobs: listOf(SENT_JOB) }],
+    postpone: [192, { queue: COUNT, receipt: RECEIPT, delayMs: COUNT }],
+    regulateRunning: [193, { queue: COUNT, settings: SETTINGS, gate: GATE_RULES_WITH_RUNNING }],
+    follow: [194, { queue: COUNT }],
+    setRecurring: [
+      195,
+      { queue: COUNT, recurring: fieldsOf({ job: NEW_JOB, schedule: TEXT, dueMs: COUNT }) },
+    ],
+    removeRecurring: [196, { queue: COUNT, id: LATIN1 }],
+    recur: [197, { runs: listOf(DUE_RUN) }],
   }),
   tables: QUEUE_TABLES,
   since: 3,
@@ -126,12 +151,19 @@ export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
     remove: JOBS_VERSION,
     regulate: JOBS_VERSION,
     adoptStories: JOBS_VERSION,
+    sendJobs: JOB_RULES_VERSION,
+    postpone: JOB_RULES_VERSION,
+    regulateRunning: JOB_RULES_VERSION,
+    follow: JOB_RULES_VERSION,
+    setRecurring: JOB_RULES_VERSION,
+    removeRecurring: JOB_RULES_VERSION,
+    recur: JOB_RULES_VERSION,
   },
   revisedIn: [REVISED_IN, SHARED_ROWS_VERSION],
   // Only `commit` changes keys, and it is always submitted alone.
   sharesEntries: true,
   spaceOf,
-  isBulk: ({ kind }) => kind === 'send' || kind === 'sendJob',
+  isBulk: ({ kind }) => BULK_KINDS.has(kind),
   changesKeys: ({ kind }) => kind === 'commit',
   open: ({ backend, state }) =>
     new Queues(backend, state(keyspaceModule), state(authModule).rights, state(versionsModule)),
@@ -149,7 +181,13 @@ function spaceOf(command: QueueCommand): number {
     case 'send':
       return bytesOf(command.messages);
     case 'sendJob':
-      return bytesOf([command.message]) + MESSAGE_BYTES + 2 * command.id.length;
+      return bytesOfJob(command);
+    case 'sendJobs':
+      return command.jobs.reduce((bytes, { job }) => bytes + bytesOfJob(job), 0);
+    case 'recur':
+      return command.runs.reduce((bytes, { job }) => bytes + bytesOfJob(job), 0);
+    case 'setRecurring':
+      return bytesOfJob(command.recurring.job) + command.recurring.schedule.length;
     case 'report':
       return command.progress.length;
     case 'finish':
@@ -159,6 +197,10 @@ function spaceOf(command: QueueCommand): number {
     default:
       return 0;
   }
+}
+
+function bytesOfJob({ message, id }: NewJob): number {
+  return message.content.length + 2 * MESSAGE_BYTES + 2 * id.length;
 }
 
 function bytesOf(messages: readonly { readonly content: Uint8Array }[]): number {

@@ -122,8 +122,9 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
     if (!isInRange(command, store.clock)) return { kind: 'queueOutOfRange' };
     switch (command.kind) {
       case 'configure':
-      case 'regulate': {
-        const gate = command.kind === 'regulate' ? command.gate : undefined;
+      case 'regulate':
+      case 'regulateRunning': {
+        const gate = command.kind === 'configure' ? undefined : command.gate;
         return { kind: store.configure(command.queue, command.settings, gate) ? 'queueDone' : 'queueGone' };
       }
       case 'drop':
@@ -138,12 +139,16 @@ export class Queues implements ModuleState<QueueCommand, QueueResult> {
         for (const letter of store.outbox.adopt(command.fromGroup, command.letters)) store.deliver(letter);
         meter.spend(command.letters.length);
         return { kind: 'queueDone' };
+      case 'recur':
+        meter.spend(command.runs.length);
+        return { kind: 'queueMoved', count: command.runs.filter((run) => store.recur(run)).length };
       case 'handedOver':
         store.outbox.handedOver(command.toGroup, command.through);
         return { kind: 'queueDone' };
       case 'commit':
         throw new Error('a commit is applied in steps');
       default: {
+        if (command.kind === 'sendJobs') meter.spend(command.jobs.length);
         const part = store.edit(command.queue);
         return part === undefined ? { kind: 'queueGone' } : this.deliveries.apply(part, command);
       }

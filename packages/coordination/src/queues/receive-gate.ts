@@ -1,11 +1,11 @@
-/** How many messages a part may hand out now: none during a pause, and under a rate limit what is left of it (U8). */
+/** How many messages a part may hand out now: none during a pause, and under a limit what is left of it (U8, U9). */
 
-import { COUNT, fieldsOf, listOf } from '@synod/consensus/bytes/fields.ts';
+import { COUNT, type FieldCodec, fieldsOf, listOf } from '@synod/consensus/bytes/fields.ts';
 import type { Backend, BackendReader } from '../backend/backend.ts';
 import { rowOf } from '../state/field-codec.ts';
 import type { GateRules } from './queue-commands.ts';
 import type { StampTime } from './queue-part.ts';
-import { FACTS_TABLE, GATE_RULES, rowKey, SECTION } from './queue-rows.ts';
+import { FACTS_TABLE, GATE_RULES, GATE_RULES_WITH_RUNNING, rowKey, SECTION } from './queue-rows.ts';
 
 /** Received messages that count against the limit. */
 interface Use {
@@ -16,13 +16,12 @@ interface Use {
   readonly count: number;
 }
 
-const GATE_ROW = rowOf(
-  1,
-  fieldsOf<{ rules: GateRules; uses: readonly Use[] }>({
-    rules: GATE_RULES,
-    uses: listOf(fieldsOf<Use>({ awaits: COUNT, endsMs: COUNT, count: COUNT })),
-  }),
-);
+const USES = listOf(fieldsOf<Use>({ awaits: COUNT, endsMs: COUNT, count: COUNT }));
+const gateRow = (version: number, rules: FieldCodec<GateRules>) =>
+  rowOf(version, fieldsOf<{ rules: GateRules; uses: readonly Use[] }>({ rules, uses: USES }));
+const GATE_ROW = gateRow(1, GATE_RULES);
+const WITH_RUNNING = 2;
+const GATE_ROW_WITH_RUNNING = gateRow(WITH_RUNNING, GATE_RULES_WITH_RUNNING);
 /** Uses end together at this many moments of a period, so the row stays small however high the limit is. */
 const ENDS_A_PERIOD = 64;
 
@@ -39,9 +38,13 @@ export class ReceiveGate {
     this.backend = backend;
     this.key = rowKey(SECTION.gates, queue);
     const row = rows.get(FACTS_TABLE, this.key);
-    const stored = row && GATE_ROW.decode(row);
+    const stored = row && (row[0] === WITH_RUNNING ? GATE_ROW_WITH_RUNNING : GATE_ROW).decode(row);
     this.rules = stored?.rules;
     this.uses = stored?.uses ?? [];
+  }
+
+  get runningMax(): number {
+    return this.rules?.runningMax ?? Number.POSITIVE_INFINITY;
   }
 
   get room(): number {
@@ -94,7 +97,8 @@ export class ReceiveGate {
   private keep(uses: readonly Use[]): void {
     const { rules } = this;
     this.uses = uses;
+    const row = rules?.runningMax === undefined ? GATE_ROW : GATE_ROW_WITH_RUNNING;
     if (rules === undefined) this.backend.remove(FACTS_TABLE, this.key);
-    else this.backend.put(FACTS_TABLE, this.key, GATE_ROW.encode({ rules, uses }));
+    else this.backend.put(FACTS_TABLE, this.key, row.encode({ rules, uses }));
   }
 }

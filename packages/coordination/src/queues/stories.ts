@@ -3,7 +3,7 @@
  * id, and the id stays with the job's end for a time after the message has gone (U7).
  */
 
-import { latin1Encode } from '@synod/consensus';
+import { latin1Decode, latin1Encode } from '@synod/consensus';
 import { COUNT, fieldsOf, oneOf, optional } from '@synod/consensus/bytes/fields.ts';
 import { joined } from '@synod/consensus/bytes/writer.ts';
 import type { Backend } from '../backend/backend.ts';
@@ -11,9 +11,18 @@ import { rowOf, TEXT } from '../state/field-codec.ts';
 import { present } from '../state/present.ts';
 import { EndTimers } from './end-timers.ts';
 import type { MessageState } from './message-state.ts';
-import type { MessageStory } from './queue-commands.ts';
+import type { MessageStory, NewJob } from './queue-commands.ts';
 import type { StampTime } from './queue-part.ts';
-import { JOBS_TABLE, rowKey, STORIES_TABLE, STORY } from './queue-rows.ts';
+import {
+  FACTS_TABLE,
+  JOBS_TABLE,
+  NEW_JOB,
+  pairKey,
+  rowKey,
+  SECTION,
+  STORIES_TABLE,
+  STORY,
+} from './queue-rows.ts';
 
 /** Why a message has left its part. `failed`: as a dead letter. */
 export type JobOutcome = 'done' | 'failed' | 'moved' | 'expired';
@@ -35,6 +44,7 @@ export interface JobRecord {
 }
 
 const STORY_ROW = rowOf(1, STORY);
+const SUCCESSOR_ROW = rowOf(1, NEW_JOB);
 const JOB_END = fieldsOf<JobEnd>({
   outcome: oneOf<JobOutcome>('done', 'failed', 'moved', 'expired'),
   stamp: COUNT,
@@ -80,6 +90,31 @@ export class Stories {
     return this.record(jobKey(shelf, id, source));
   }
 
+  /** The shelf's own jobs from an id on, in the order of their ids. */
+  *jobsFrom(shelf: number, id: string): Generator<JobRecord & { readonly id: string }> {
+    const prefix = rowKey(shelf, 0);
+    for (const { key, value } of this.backend.scan(JOBS_TABLE, {
+      from: jobKey(shelf, id, 0),
+      to: rowKey(shelf, 1),
+    }))
+      yield { ...JOB_ROW.decode(value), id: latin1Decode(key.subarray(prefix.length)) };
+  }
+
+  /** Replaces an earlier successor. The caller saves the message. */
+  setSuccessor(shelf: number, message: MessageState, job: NewJob): void {
+    message.hasSuccessor = true;
+    this.backend.put(
+      FACTS_TABLE,
+      pairKey(SECTION.successors, shelf, message.number),
+      SUCCESSOR_ROW.encode(job),
+    );
+  }
+
+  successorOf(shelf: number, { number }: MessageState): NewJob | undefined {
+    const row = this.backend.get(FACTS_TABLE, pairKey(SECTION.successors, shelf, number));
+    return row && SUCCESSOR_ROW.decode(row);
+  }
+
   /** The caller saves the message. */
   write(shelf: number, message: MessageState, story: MessageStory): void {
     const { number, source, hasStory } = message;
@@ -101,6 +136,7 @@ export class Stories {
     const { number, source, receives } = message;
     const story = present(this.of(shelf, message), 'a message that is marked so has a story');
     if (message.shortStory === undefined) this.backend.remove(STORIES_TABLE, rowKey(shelf, number));
+    if (message.hasSuccessor) this.backend.remove(FACTS_TABLE, pairKey(SECTION.successors, shelf, number));
     const key = jobKey(shelf, story.id, source);
     // A message that was moved here may have taken the id over.
     if (story.id === '' || this.record(key)?.number !== number) return;

@@ -39,6 +39,14 @@ export const FEATURES_OF_VERSION: Readonly<Record<number, readonly string[]>> = 
     'policies that require TLS',
     "a topic's MaximumMessageSize",
   ],
+  14: [
+    '`sendMany()`, `trySend()` and replacing a job',
+    'the attempts, backoff and time limit of one job',
+    'postponing a job',
+    'a limit of running jobs',
+    'events and lists of jobs',
+    'recurring jobs',
+  ],
 };
 
 /** For a request that needs a later cluster version. */

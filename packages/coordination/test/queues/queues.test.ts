@@ -132,7 +132,7 @@ test('a purge hides everything at once, and ticks remove the rows in portions, a
   assert.equal(rows(CONTENTS_TABLE), 7);
   queues.moveByImage(1000);
   queues.pass(1);
-  assert.deepEqual([rows(CONTENTS_TABLE), rows(PAGES_TABLE), queues.store.hasOldShelves], [0, 0, false]);
+  assert.deepEqual([rows(CONTENTS_TABLE), rows(PAGES_TABLE), queues.store.hasGarbage], [0, 0, false]);
 });
 
 test('U1 a member that has not heard of a deletion cannot bring the queue back', () => {

@@ -18,12 +18,16 @@ import { measureRate, type Rate, recordRate } from '../comparison/rate.ts';
 const BULLMQ = { bullmq: '6.9.0', ioredis: '5' };
 const JOBS = 10_000;
 const AT_ONCE = 32;
+/** In one call of `addBulk`. */
+const BULK_JOBS = 1_000;
 const DATA = { text: 'x'.repeat(245) };
 
 interface JobSystem {
   destroy(): Promise<void>;
   readonly processIds: readonly number[];
   send(id: string | undefined): Promise<unknown>;
+  /** Undefined: this build has no such call. */
+  sendMany: ((count: number) => Promise<unknown>) | undefined;
   /** @returns how to stop, which waits until the last job is acknowledged */
   work(handler: () => unknown): Promise<() => Promise<void>>;
 }
@@ -53,12 +57,17 @@ async function round(system: JobSystem, count: number): Promise<Record<string, R
     const stop = await system.work(() => (--left === 0 ? all.resolve() : 'done'));
     await all.promise.then(stop);
   };
-  return {
+  const rates = {
     sent: await timed(() => send(() => undefined)),
     worked: await timed(work),
     'sent with ids': await timed(() => send(() => crypto.randomUUID())),
     'worked, with results kept': await timed(work),
   };
+  const { sendMany } = system;
+  if (sendMany === undefined) return rates;
+  const inBulk = await timed(() => sendMany(count));
+  await work();
+  return { ...rates, 'sent in bulk': inBulk };
 }
 
 /** One member, and the client library of the same build. */
@@ -75,6 +84,7 @@ async function openSynod(target: Target): Promise<JobSystem> {
   return {
     processIds: cluster.members.map(({ processId }) => processId),
     send: (id) => queue.send(DATA, id === undefined ? {} : { id }),
+    sendMany: queue.sendMany && ((length) => queue.sendMany(Array.from({ length }, () => ({ data: DATA })))),
     async work(handler) {
       const worker = await queue.work(handler, { concurrency: AT_ONCE });
       return () => worker.stop();
@@ -111,6 +121,14 @@ async function openBullMq(): Promise<JobSystem> {
   return {
     processIds: [redis.pid!],
     send: (jobId) => queue.add('job', DATA, { jobId, removeOnComplete: jobId === undefined }),
+    async sendMany(count) {
+      const batch = Array.from({ length: BULK_JOBS }, () => ({
+        name: 'job',
+        data: DATA,
+        opts: { removeOnComplete: true },
+      }));
+      for (let sent = 0; sent < count; sent += BULK_JOBS) await queue.addBulk(batch);
+    },
     async work(handler) {
       const worker = new Worker('jobs', async () => handler(), { connection, concurrency: AT_ONCE });
       return () => worker.close();

@@ -454,8 +454,41 @@ const letters = (d, more = {}) => ({
     },
   })),
 });
+const newJob = (d) => ({
+  ...job(d),
+  message: { ...message(d), delayMs: d.of(0, 0, 900), deduplication: once(d) },
+  rules: d.maybe({ attempts: d.below(3), timeoutMs: d.of(0, 900), backoffsMs: d.of([], [900, 9e3]) }),
+});
 const queues = {
   configure,
+  regulateRunning: (d) => ({
+    ...configure(d),
+    gate: { isPaused: false, limit: d.maybe({ count: 9, perMs: 1e3 }), runningMax: d.whole(1, 4) },
+  }),
+  sendJobs: (d) => ({
+    queue: queue(d),
+    invocation: once(d),
+    jobs: d.some(() => ({ job: newJob(d), mode: d.of('add', 'replace', 'replace', 'duplicate') })),
+  }),
+  postpone: (d) => ({ ...oneReceipt(d), delayMs: d.of(0, 900, 9e6) }),
+  follow: (d) => ({ queue: queue(d) }),
+  setRecurring: (d) => ({
+    queue: queue(d),
+    recurring: { job: newJob(d), schedule: d.name(), dueMs: d.nowMs },
+  }),
+  removeRecurring: (d) => ({ queue: queue(d), id: d.name() }),
+  recur: (d) => ({
+    runs: d.some(
+      () => ({
+        queue: queue(d),
+        id: d.name(),
+        stamp: d.recent(),
+        job: newJob(d),
+        nextMs: d.maybe(d.nowMs, 0.8),
+      }),
+      12,
+    ),
+  }),
   regulate: (d) => ({
     ...configure(d),
     gate: { isPaused: d.chance(0.2), limit: d.maybe({ count: d.whole(1, 9), perMs: d.of(1e3, 9e3) }, 0.8) },

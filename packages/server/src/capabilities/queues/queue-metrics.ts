@@ -7,8 +7,12 @@ import type { QueueMember } from './actions/action-call.ts';
 import { oldestAgeMs } from './broker/part-reads.ts';
 import type { QueueGroup } from './broker/queue-group.ts';
 import type { DefinedQueue } from './model/queue-definition.ts';
+import { retentionUsed } from './old-messages.ts';
 
 type Rows = Generator<readonly [Labels, number]>;
+type Join = (one: number, other: number) => number;
+
+const sum: Join = (one, other) => one + other;
 
 const STATES = [
   ['ready', 'ready'],
@@ -28,7 +32,7 @@ export function addQueueMetrics(metrics: MetricFamilies, member: QueueMember): v
   const labelOf = ({ id, name }: DefinedQueue): string =>
     auth.isEnabled && !settings.publishesNames ? `#${id}` : name;
   /** One series for each queue. If no member need have all its parts, one for each part. */
-  function* byQueue(read: (parts: readonly QueuePart[]) => number, labels?: Labels): Rows {
+  function* byQueue(read: (part: QueuePart, group: QueueGroup) => number, join: Join, labels?: Labels): Rows {
     for (const queue of broker.all()) {
       const { groups } = queue.definition;
       // A sum without one part would look like a reset of the counters.
@@ -36,7 +40,10 @@ export function addQueueMetrics(metrics: MetricFamilies, member: QueueMember): v
       const isSpread = groups.length > 1 && groups.some((group) => broker.groups.hasPlacement(group));
       const copies = broker.copiesOf(queue);
       const valueIn = (some: readonly QueueGroup[]): number =>
-        read(some.map((copy) => copy.partOf(queue)).filter((part) => part !== undefined));
+        some.reduce((value, copy) => {
+          const part = copy.partOf(queue);
+          return part === undefined ? value : join(value, read(part, copy));
+        }, 0);
       if (isSpread)
         yield* copies.map(
           (copy) =>
@@ -46,18 +53,20 @@ export function addQueueMetrics(metrics: MetricFamilies, member: QueueMember): v
     }
   }
   metrics.gauges('synod_queue_messages', 'Messages in a queue, by state.', function* () {
-    for (const [status, state] of STATES)
-      yield* byQueue((parts) => parts.reduce((sum, { counts }) => sum + counts[status], 0), { state });
+    for (const [status, state] of STATES) yield* byQueue(({ counts }) => counts[status], sum, { state });
   });
   metrics.counters('synod_queue_events_total', 'What happened to the messages of a queue.', function* () {
-    for (const [total, event] of EVENTS)
-      yield* byQueue((parts) => parts.reduce((sum, { facts }) => sum + facts[total], 0), { event });
+    for (const [total, event] of EVENTS) yield* byQueue(({ facts }) => facts[total], sum, { event });
   });
   metrics.gauges(
     'synod_queue_oldest_message_age_seconds',
     'How long ago the oldest message of a queue was sent.',
-    () =>
-      byQueue((parts) => Math.max(0, ...parts.map((part) => oldestAgeMs(part, broker.time.nowMs()))) / 1000),
+    () => byQueue((part) => oldestAgeMs(part, broker.time.nowMs()) / 1000, Math.max),
+  );
+  metrics.gauges(
+    'synod_queue_retention_used_ratio',
+    'How much of its retention the oldest message of a queue has used. At 1 it is deleted.',
+    () => byQueue(retentionUsed, Math.max),
   );
   metrics.gauges(
     'synod_queue_waiting_receives',

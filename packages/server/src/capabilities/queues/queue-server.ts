@@ -37,6 +37,7 @@ import { RequestParameters } from './model/parameters.ts';
 import type { SqsSettings } from './model/settings.ts';
 import { SqsError, type SqsErrorName, shown, VersionTooLow } from './model/sqs-error.ts';
 import { exposureOf } from './model/tls-policy.ts';
+import { oldMessageFindings } from './old-messages.ts';
 import { commitWithReceipts, KEY_PREFIX, namesQueueKey, queueCaller, rangeOfQueue } from './queue-keys.ts';
 import { addQueueMetrics } from './queue-metrics.ts';
 import { answerQuestions, type HostReply, NOT_BEGUN } from './streams/question-streams.ts';
@@ -257,6 +258,7 @@ export class QueueServer implements SqsFrontParts {
     const broker = new QueueBroker(this.host, directory);
     const member = { broker, auth, settings: this.settings, log };
     this.upkeep = new QueueUpkeep(broker, this.host, this.letters);
+    this.host.checks?.ofMember.push(() => oldMessageFindings(member));
     addQueueMetrics(metrics, member);
     const topics = new TopicRegistry(broker, topicDirectory);
     this.topicParts = { topics, counts: addTopicMetrics(metrics, member, topics) };

@@ -1,7 +1,9 @@
 /** All actions by name: the 23 of Amazon SQS, and Synod's own. */
 import type { QueueAction } from './action-call.ts';
-import { failMessage, finishMessage, reportProgress } from './attempts.ts';
+import { failMessage, finishMessage, postponeMessage, reportProgress } from './attempts.ts';
 import { listFailedJobs, removeFailedJobs, retryFailedJobs } from './failed-jobs.ts';
+import { getJobEvents } from './job-events.ts';
+import { listJobs } from './job-lists.ts';
 import { getJob, removeJob, retryJob } from './jobs.ts';
 import { cancelMessageMoveTask, listMessageMoveTasks, startMessageMoveTask } from './move-tasks.ts';
 import { peekMessages } from './peek.ts';
@@ -23,8 +25,10 @@ import {
   deleteMessageBatch,
 } from './receipts.ts';
 import { cancelReceive, receiveMessage } from './receive.ts';
+import { listRecurringJobs, removeRecurringJob, setRecurringJob } from './recurring-jobs.ts';
 import { moveQueueToKeys, regulateQueue } from './regulation.ts';
-import { sendJob, sendMessage, sendMessageBatch } from './send.ts';
+import { sendMessage, sendMessageBatch } from './send.ts';
+import { sendJob, sendJobs } from './send-jobs.ts';
 
 export const ACTIONS: ReadonlyMap<string, QueueAction> = new Map(
   Object.entries({
@@ -56,15 +60,22 @@ export const ACTIONS: ReadonlyMap<string, QueueAction> = new Map(
     FailMessage: failMessage,
     FinishMessage: finishMessage,
     GetJob: getJob,
+    GetJobEvents: getJobEvents,
     ListFailedJobs: listFailedJobs,
+    ListJobs: listJobs,
+    ListRecurringJobs: listRecurringJobs,
     MoveQueueToKeys: moveQueueToKeys,
     PeekMessages: peekMessages,
+    PostponeMessage: postponeMessage,
     RegulateQueue: regulateQueue,
     RemoveFailedJobs: removeFailedJobs,
     RemoveJob: removeJob,
+    RemoveRecurringJob: removeRecurringJob,
     ReportProgress: reportProgress,
     RetryFailedJobs: retryFailedJobs,
     RetryJob: retryJob,
     SendJob: sendJob,
+    SendJobs: sendJobs,
+    SetRecurringJob: setRecurringJob,
   }),
 );

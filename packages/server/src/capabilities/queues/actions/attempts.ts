@@ -1,4 +1,4 @@
-/** Synod's own actions by which a worker tells how an attempt goes: ReportProgress, FinishMessage and FailMessage. */
+/** Synod's own actions by which a worker tells how an attempt goes: ReportProgress, FinishMessage, FailMessage and PostponeMessage. */
 import type { JobCommand, JobFailure } from '@synod/coordination/queues/queue-commands.ts';
 import {
   ERROR_LENGTH_MAX,
@@ -49,6 +49,12 @@ export const failMessage = attemptAction(async (attempt) => {
         ? await finalPlace(attempt)
         : await member.broker.deadLettersOf(attempt.queue, attempt.receipt.group),
   };
+});
+
+export const postponeMessage = attemptAction(({ call, queue, receipt }) => {
+  call.member.broker.demandJobRules('Postponing a job');
+  const delayMs = call.input.whole('DelayMs', { min: 0, max: LONG_DELAY_MS_MAX }) ?? 0;
+  return { kind: 'postpone', queue: queue.id, receipt, delayMs };
 });
 
 function attemptAction(

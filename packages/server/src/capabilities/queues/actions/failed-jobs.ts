@@ -4,6 +4,7 @@
  */
 
 import type { FoundMessage } from '../broker/job-search.ts';
+import { RESULTS_A_LIST } from '../model/limits.ts';
 import { type DefinedQueue, deadLetterName } from '../model/queue-definition.ts';
 import { invalidValue } from '../model/sqs-error.ts';
 import { type ActionCall, demand, permittedName, type QueueRight } from './action-call.ts';
@@ -65,8 +66,15 @@ async function onPage<Answer>(
   if (queue === undefined) return use({ source, jobs: [], NextToken: undefined });
   demand(call, queue.name, right);
   const [[group = -1, first = 0, last = 0] = [], ...later] = await rangesOf(call, queue);
+  const count = call.input.whole('MaxResults', RESULTS_A_LIST);
   const { messages, next } = queue.definition.groups.includes(group)
-    ? await broker.router.read(group, 'listDeadLetters', { part: queue.id, source: source.id, first, last })
+    ? await broker.router.read(group, 'listDeadLetters', {
+        part: queue.id,
+        source: source.id,
+        first,
+        last,
+        count,
+      })
     : { messages: [], next: undefined };
   const jobs = messages.map((message) => ({ queue, source: source.id, ...message }));
   const left = next === undefined ? later : [[group, next, last], ...later];

@@ -2,6 +2,7 @@
 import type { AnsweredJob, AnsweredStory, JobState } from '@synod/client/queue-messages.ts';
 import type { MessageStory } from '@synod/coordination/queues/queue-commands.ts';
 import type { FoundJob } from '../broker/job-search.ts';
+import { stateInPart } from '../broker/part-reads.ts';
 import { decodeContent, messageIdOf } from '../model/message-content.ts';
 
 export function jobOutput(found: FoundJob): AnsweredJob {
@@ -39,6 +40,12 @@ export function storyOutput(story: MessageStory | undefined): AnsweredStory {
         AtMs: wallMs,
         Error: error,
       })) ?? [],
+    Rules: story?.rules && {
+      Attempts: story.rules.attempts || undefined,
+      TimeoutSeconds: story.rules.timeoutMs / 1000 || undefined,
+      BackoffSeconds:
+        story.rules.backoffsMs.length > 0 ? story.rules.backoffsMs.map((ms) => ms / 1000) : undefined,
+    },
   };
 }
 
@@ -49,8 +56,5 @@ export function stateOf(found: FoundJob): JobState {
     if (outcome === 'moved') return 'waiting';
     return found.source === 0 ? outcome : 'failed';
   }
-  const { source, status, since } = found.message;
-  if (source !== 0) return 'failed';
-  if (status === 'inFlight') return since === 'failed' ? 'retrying' : 'running';
-  return status === 'ready' ? 'waiting' : 'delayed';
+  return found.message.source === 0 ? stateInPart(found.message) : 'failed';
 }

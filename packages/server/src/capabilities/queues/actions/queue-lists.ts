@@ -49,7 +49,7 @@ export async function describeQueues(call: ActionCall): Promise<object> {
 function describe(call: ActionCall, queue: DefinedQueue, counts: MessageCounts): DescribedQueue {
   const { broker } = call.member;
   const dead = broker.named(deadLetterName(queue));
-  const { isPaused = false, limit } = queue.definition.gate ?? {};
+  const { isPaused = false, limit, runningMax } = queue.definition.gate ?? {};
   return {
     Name: queue.name,
     Id: queue.id,
@@ -64,6 +64,7 @@ function describe(call: ActionCall, queue: DefinedQueue, counts: MessageCounts):
     Groups: queue.definition.groups,
     IsPaused: isPaused,
     RateLimit: limit && { Count: limit.count, PeriodMs: limit.perMs },
+    Concurrency: runningMax,
   };
 }
 

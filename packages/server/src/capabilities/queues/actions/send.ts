@@ -1,13 +1,11 @@
-/** SendMessage, SendMessageBatch, and Synod's own SendJob. All messages of a call are one log entry. */
+/** SendMessage and SendMessageBatch. All messages of a call are one log entry. */
 import { createHash, hash, randomUUID } from 'node:crypto';
 import { MESSAGE_ID_BYTES, type NewMessage } from '@synod/coordination/queues/queue-commands.ts';
 import { present } from '@synod/coordination/state/present.ts';
-import type { QueueBroker } from '../broker/broker.ts';
-import { type FoundJob, jobsWithId } from '../broker/job-search.ts';
-import { KEEP_SECONDS, KEEP_SECONDS_DEFAULT, MESSAGE_BYTES_MAX } from '../model/limits.ts';
+import { MESSAGE_BYTES_MAX } from '../model/limits.ts';
 import { encodeContent, messageIdOf, sequenceNumberOf } from '../model/message-content.ts';
-import { type DefinedQueue, deadLetterName, entrancesOf, inletsOf } from '../model/queue-definition.ts';
-import { missing, orError, SqsError } from '../model/sqs-error.ts';
+import { type DefinedQueue, entrancesOf } from '../model/queue-definition.ts';
+import { orError, SqsError } from '../model/sqs-error.ts';
 import { type ActionCall, digestOf, invocationOf } from './action-call.ts';
 import { batchAction, type EntryAnswer, isValid, singleAction } from './batches.ts';
 import { lackOfIds, type OutgoingMessage, readOutgoing } from './outgoing-message.ts';
@@ -30,48 +28,6 @@ export const sendMessageBatch = batchAction('SendMessage', 'write', (call, queue
     );
   return sendValid(call, queue, messages);
 });
-
-/** The id of the message, and so its part, follow from the id of the job (U7). */
-export const sendJob = singleAction('write', async (call, queue) => {
-  const {
-    input,
-    member: { broker },
-  } = call;
-  broker.demandJobs();
-  const id = input.token('Id');
-  if (id === undefined) throw missing('Id');
-  const keepMs = (input.whole('KeepSeconds', KEEP_SECONDS) ?? KEEP_SECONDS_DEFAULT) * 1000;
-  const outgoing = readOutgoing(input, queue, call);
-  const bytesMax = Number(queue.definition.attributes.MaximumMessageSize);
-  if (outgoing.bytes > bytesMax) throw tooLarge(bytesMax);
-  const messageId = Buffer.from(digestOf(queue.id, id), 'latin1');
-  const answer = [{ MessageId: messageIdOf(messageId) }];
-  if (await isElsewhere(broker, queue, id)) return answer;
-  await broker.run(entranceOf(queue, messageId), queue, {
-    kind: 'sendJob',
-    queue: queue.id,
-    invocation: invocationOf(call, 'sendJob', queue.id, id),
-    message: newMessageOf(queue, outgoing, messageId),
-    id,
-    keepMs,
-    sentMs: outgoing.sentMs,
-  });
-  return answer;
-});
-
-/** The part that takes a job forgets its id after `keepMs`, also if the job lives on as a dead letter, or beyond an inlet. */
-async function isElsewhere(broker: QueueBroker, queue: DefinedQueue, id: string): Promise<boolean> {
-  const dead = broker.named(deadLetterName(queue));
-  const places = [
-    ...(inletsOf(queue.definition).length > 0 ? [{ queue, source: 0 }] : []),
-    ...(dead === undefined ? [] : [{ queue: dead, source: queue.id }]),
-  ];
-  const isKnown = (jobs: readonly FoundJob[]): boolean =>
-    jobs.some(({ end, queue: at }) => end === undefined || at === queue);
-  // Every copy has long had a job that left so long ago. It may not have its removal yet.
-  if (places.length === 0 || !isKnown(await jobsWithId(broker, places, id, 'glance'))) return false;
-  return isKnown(await jobsWithId(broker, places, id));
-}
 
 async function sendValid(
   call: ActionCall,
@@ -100,9 +56,7 @@ async function send(
       : [md5OfBodies[at], md5OfAttributes, groupId],
   );
   const invocation = invocationOf(call, 'send', queue.id, contents);
-  const ids = createHash('shake128', { outputLength: outgoing.length * MESSAGE_ID_BYTES })
-    .update(invocation || randomUUID())
-    .digest();
+  const ids = messageIdsOf(invocation, outgoing.length);
   const messages = outgoing.map((message, at) =>
     newMessageOf(queue, message, ids.subarray(at * MESSAGE_ID_BYTES, (at + 1) * MESSAGE_ID_BYTES)),
   );
@@ -133,12 +87,23 @@ async function send(
   });
 }
 
-function entranceOf({ definition }: DefinedQueue, [byte = 0]: Uint8Array): number {
+/** The ids of a call's messages, one after the other. */
+export function messageIdsOf(invocation: string, count: number): Buffer {
+  return createHash('shake128', { outputLength: count * MESSAGE_ID_BYTES })
+    .update(invocation || randomUUID())
+    .digest();
+}
+
+export function entranceOf({ definition }: DefinedQueue, [byte = 0]: Uint8Array): number {
   const groups = entrancesOf(definition);
   return present(groups[byte % groups.length], 'a queue has a group');
 }
 
-function newMessageOf({ definition }: DefinedQueue, message: OutgoingMessage, id: Uint8Array): NewMessage {
+export function newMessageOf(
+  { definition }: DefinedQueue,
+  message: OutgoingMessage,
+  id: Uint8Array,
+): NewMessage {
   const { groupId, deduplicationId, priority, delayMs } = message;
   return {
     content: encodeContent(id, message),
@@ -157,7 +122,7 @@ export function strandOf(groupId: string): number {
   return Number.parseInt(hash('sha256', groupId).slice(0, 13), 16) + 1;
 }
 
-function tooLarge(bytesMax: number): SqsError {
+export function tooLarge(bytesMax: number): SqsError {
   return new SqsError(
     'InvalidParameterValue',
     `One or more parameters are invalid. Reason: Message must be shorter than ${bytesMax} bytes.`,

@@ -1,6 +1,12 @@
 /** The queues of a cluster at one member: finds them in the directory, changes their definitions, and brings commands to their parts. */
 
-import { JOBS_VERSION, QUEUES_MAX, REVISED_IN } from '@synod/coordination/queues/limits.ts';
+import { AMOUNT_MAX } from '@synod/coordination/queues/command-ranges.ts';
+import {
+  JOB_RULES_VERSION,
+  JOBS_VERSION,
+  QUEUES_MAX,
+  REVISED_IN,
+} from '@synod/coordination/queues/limits.ts';
 import type { PartAddress, PartCommand, QueueTake } from '@synod/coordination/queues/queue-commands.ts';
 import {
   type QueueDirectory,
@@ -9,12 +15,14 @@ import {
 } from '@synod/coordination/queues/queue-directory.ts';
 import type { CoordinationService } from '@synod/coordination/service/service-api.ts';
 import { byBytes } from '@synod/coordination/state/values.ts';
+import { FINISH_UPGRADE } from '@synod/coordination/versions/versions-module.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import { clockOf } from '../../../host/service-calls.ts';
 import {
   activeTask,
   type DefinedQueue,
+  deadLetterName,
   definedQueue,
   entrancesOf,
   inletsOf,
@@ -199,11 +207,17 @@ export class QueueBroker {
     return to;
   }
 
+  /** Also of a queue without a redrive policy, because a job may have attempts of its own. */
+  deadLetterQueueOf(queue: DefinedQueue): DefinedQueue | undefined {
+    return queue.deadLetters || this.hasJobRules ? this.named(deadLetterName(queue)) : undefined;
+  }
+
   /** When and where the messages of a part become dead letters. A dead-letter queue that is down does not stop its source. */
-  async deadLettersOf({ deadLetters }: DefinedQueue, from: number): Promise<QueueTake['deadLetters']> {
-    const target = deadLetters && this.named(deadLetters.name);
+  async deadLettersOf(queue: DefinedQueue, from: number): Promise<QueueTake['deadLetters']> {
+    const target = this.deadLetterQueueOf(queue);
+    const receivesMax = queue.deadLetters?.receivesMax ?? AMOUNT_MAX;
     try {
-      return target && { receivesMax: deadLetters.receivesMax, to: await this.addressOf(target, from) };
+      return target && { receivesMax, to: await this.addressOf(target, from) };
     } catch (error) {
       if (!(error instanceof SqsError)) throw error;
       return undefined;
@@ -216,6 +230,15 @@ export class QueueBroker {
       throw new SqsError(
         'UnsupportedOperation',
         'This call needs every member on this release. Start or upgrade the others.',
+      );
+  }
+
+  /** Does not wait for the version as `demandVersion` does, because the client library would time out first. */
+  demandJobRules(what: string): void {
+    if (!this.hasJobRules)
+      throw new SqsError(
+        'UnsupportedOperation',
+        `${what} needs cluster version ${JOB_RULES_VERSION}: ${FINISH_UPGRADE}.`,
       );
   }
 
@@ -237,6 +260,10 @@ export class QueueBroker {
       if (copy !== undefined) copies.push(copy);
     }
     return copies;
+  }
+
+  private get hasJobRules(): boolean {
+    return this.host.clusterVersion() >= JOB_RULES_VERSION;
   }
 
   private count(listing: QueueListing, change: 1 | -1): void {

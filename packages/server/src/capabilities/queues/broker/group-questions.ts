@@ -8,13 +8,16 @@ import { topicsModule } from '@synod/coordination/topics/topics-module.ts';
 import type { WaitingClient } from '../../../host/own-calls.ts';
 import type { DefinedQueue, QueueVersion } from '../model/queue-definition.ts';
 import type { QueueAddress, QueueBroker } from './broker.ts';
+import { awaitEvent, readEvents } from './event-reads.ts';
 import { adoptLetters, openSeries } from './letter-routes.ts';
 import {
   awaitJob,
   countParts,
   findJob,
   listDeadLetters,
+  listJobs,
   listMessages,
+  listRecurring,
   searchMessages,
 } from './part-reads.ts';
 import type { QueueGroup } from './queue-group.ts';
@@ -31,11 +34,15 @@ type OfQueue<Fields> = { readonly queue: DefinedQueue } & Readonly<Fields>;
 
 /** A second run of these does no harm. */
 const REPEATABLE = {
+  awaitEvent,
   awaitJob,
   countParts,
   findJob,
   listDeadLetters,
+  listJobs,
   listMessages,
+  listRecurring,
+  readEvents,
   searchMessages,
 
   highestQueue: ({ group }: AskedCopy, _input: object) => group.state.store.highestQueue,

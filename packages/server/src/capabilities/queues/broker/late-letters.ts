@@ -28,11 +28,11 @@ export class LateLetters {
       const count = posted - this.outbox.handedOverTo(target);
       if (count > 0)
         yield warning(
-          `Messages have waited in ${nameOf(this.group)} for ${nameOf(target)} for more than ${LATE_SAMPLES} s: ${count} of them. None is lost.`,
-          `If ${nameOf(target)} is down or full, repair it or make room in it. Otherwise send more slowly until they have arrived.`,
+          `Messages have waited in ${nameOfGroup(this.group)} for ${nameOfGroup(target)} for more than ${LATE_SAMPLES} s: ${count} of them. None is lost.`,
+          `If ${nameOfGroup(target)} is down or full, repair it or make room in it. Otherwise send more slowly until they have arrived.`,
         );
     }
   }
 }
 
-const nameOf = (group: number): string => (group === 0 ? 'group 0' : `queues-${group}`);
+export const nameOfGroup = (group: number): string => (group === 0 ? 'group 0' : `queues-${group}`);

@@ -1,17 +1,19 @@
 /** Questions that read the messages of a part. Their answers are copies, which later entries do not change. */
+import { hasEnded, type JobState } from '@synod/client/queue-messages.ts';
 import type { MessageState } from '@synod/coordination/queues/message-state.ts';
-import type { MessageStory } from '@synod/coordination/queues/queue-commands.ts';
+import type { MessageStory, Recurrence } from '@synod/coordination/queues/queue-commands.ts';
 import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
 import type { JobEnd } from '@synod/coordination/queues/stories.ts';
 import { present } from '@synod/coordination/state/present.ts';
-import { PEEK_BYTES_MAX } from '../model/limits.ts';
+import { JOBS_A_LIST_DEFAULT, PEEK_BYTES_MAX } from '../model/limits.ts';
 import { decodeContent, messageIdOf } from '../model/message-content.ts';
 import type { AskedCopy } from './group-questions.ts';
+import type { QueueGroup } from './queue-group.ts';
 
 /** A search reads this much, and then lets the member do other work. */
 const SLICE = { messages: 1_000, bytes: 8 * 1024 * 1024 } as const;
-/** Messages that one page of dead letters looks at, also those of other queues, and dead letters that it gives. */
-const PAGE = { looked: 2_000, found: 100 } as const;
+/** The jobs that one slice of a list looks at. */
+const LOOKED_MAX = 2_000;
 /** What `messageIdOf` makes. */
 const MESSAGE_ID = /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-a[\da-f]{3}-[\da-f]{12}$/;
 
@@ -87,15 +89,21 @@ export function listMessages(
 /** @returns a page of those from `first` to `last`, and the number at which the next one begins */
 export function listDeadLetters(
   { group }: AskedCopy,
-  { part: id, source, first, last }: OfPart<{ first: number; last: number }>,
+  {
+    part: id,
+    source,
+    first,
+    last,
+    count = JOBS_A_LIST_DEFAULT,
+  }: OfPart<{ first: number; last: number; count?: number | undefined }>,
 ): { readonly messages: StoredMessage[]; readonly next: number | undefined } {
   const part = group.parts.get(id);
   const messages: StoredMessage[] = [];
   if (part === undefined) return { messages, next: undefined };
   let next = first;
   let bytes = 0;
-  for (const message of part.shelf.list(first, PAGE.looked)) {
-    if (message.number > last || messages.length === PAGE.found || bytes >= PEEK_BYTES_MAX) break;
+  for (const message of part.shelf.list(first, LOOKED_MAX)) {
+    if (message.number > last || messages.length === count || bytes >= PEEK_BYTES_MAX) break;
     next = message.number + 1;
     if (message.source !== source) continue;
     const stored = storedMessage(group.number, part, message);
@@ -104,6 +112,81 @@ export function listDeadLetters(
   }
   const [following] = part.shelf.list(next, 1);
   return { messages, next: following === undefined || following.number > last ? undefined : next };
+}
+
+/**
+ * Looks at one slice of the part for jobs in a state. A place is the number of a message, or the id of a job that has ended.
+ * @returns them, and the place at which the next slice begins
+ */
+export function listJobs(
+  { group }: AskedCopy,
+  {
+    part: queue,
+    state,
+    from,
+    count,
+  }: { readonly part: number; readonly state: JobState; readonly from: string; readonly count: number },
+): { readonly jobs: (StoredMessage | StoredEnd)[]; readonly next: string | undefined } {
+  const part = group.parts.get(queue);
+  const jobs: (StoredMessage | StoredEnd)[] = [];
+  if (part === undefined) return { jobs, next: undefined };
+  let [looked, bytes] = [0, 0];
+  for (const [place, job] of hasEnded(state)
+    ? endsIn(group, part, state, from)
+    : messagesIn(group, part, state, from)) {
+    if (jobs.length === count || looked++ === LOOKED_MAX || bytes >= PEEK_BYTES_MAX)
+      return { jobs, next: String(place) };
+    if (job === undefined) continue;
+    jobs.push(job);
+    bytes +=
+      JSON.stringify(job.story ?? '').length + (job.end === undefined ? job.content : job.end.result).length;
+  }
+  return { jobs, next: undefined };
+}
+
+/** Each place, with its job if that is in the state. */
+function* messagesIn(group: QueueGroup, part: QueuePart, state: JobState, from: string) {
+  const { counts, held, backingOff } = part;
+  const totals: Partial<Record<JobState, number>> = {
+    delayed: counts.delayed,
+    waiting: counts.ready,
+    running: held,
+    retrying: backingOff.size,
+  };
+  if (totals[state] === 0) return;
+  for (const message of part.shelf.from(Number(from)))
+    yield [
+      message.number,
+      stateInPart(message) === state ? storedMessage(group.number, part, message) : undefined,
+    ] as const;
+}
+
+function* endsIn(group: QueueGroup, part: QueuePart, state: JobState, from: string) {
+  for (const { id, end } of group.state.store.stories.jobsFrom(part.shelf.id, from))
+    yield [
+      id,
+      end?.outcome === state ? { group: group.number, story: end.story, end, hasLetters: false } : undefined,
+    ] as const;
+}
+
+export function stateInPart({ status, since }: MessageState): JobState {
+  if (status === 'inFlight') return since === 'failed' ? 'retrying' : 'running';
+  return status === 'ready' ? 'waiting' : 'delayed';
+}
+
+/** @returns a page from an id on, and the id at which the next one begins */
+export function listRecurring(
+  { group }: AskedCopy,
+  { part, from, count }: { readonly part: number; readonly from: string; readonly count: number },
+): { readonly found: Recurrence[]; readonly next: string | undefined } {
+  const found: Recurrence[] = [];
+  let bytes = 0;
+  for (const recurring of group.parts.has(part) ? group.state.store.recurring.from(part, from) : []) {
+    if (found.length === count || bytes >= PEEK_BYTES_MAX) return { found, next: recurring.job.id };
+    bytes += recurring.job.message.content.length;
+    found.push(recurring);
+  }
+  return { found, next: undefined };
 }
 
 /** What the part knows of a sender's id. */
@@ -130,7 +213,7 @@ export async function awaitJob(
   const record = group.parts.get(input.part)?.job(input.id, input.source);
   const hasLeft =
     record?.end?.stamp !== input.endStamp || (input.number !== undefined && record === undefined);
-  if (group.isServed && !hasLeft) await broker.receivers.awaitJob(input.id, client, input.waitMs);
+  if (group.isServed && !hasLeft) await broker.receivers.awaitChange(input.id, client, input.waitMs);
 }
 
 /** Looks at one slice of the part for a message that no index has. @returns it, or the number at which the next slice begins */

@@ -1,7 +1,12 @@
 /** This member's copy of one group with parts of queues. */
 
 import { MEMBER_CALLER } from '@synod/coordination';
-import type { PartCommand, QueueCommand, QueueOutcome } from '@synod/coordination/queues/queue-commands.ts';
+import type {
+  GateRules,
+  PartCommand,
+  QueueCommand,
+  QueueOutcome,
+} from '@synod/coordination/queues/queue-commands.ts';
 import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
 import type { Queues } from '@synod/coordination/queues/queues.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
@@ -30,6 +35,11 @@ interface OutcomeKinds {
   fail: 'queueReceipts';
   hasten: 'queueMoved';
   remove: 'queueMoved';
+  sendJobs: 'queueJobsSent';
+  postpone: 'queueReceipts';
+  follow: 'queueDone';
+  setRecurring: 'queueDone';
+  removeRecurring: 'queueMoved';
 }
 
 export type OutcomeOf<Command extends PartCommand> = Extract<
@@ -100,11 +110,7 @@ export class QueueGroup {
   /** Gives the group the queue's part and settings, unless it has them. @returns false if the queue was deleted */
   async configure(queue: DefinedQueue): Promise<boolean> {
     if (this.isConfigured(queue)) return true;
-    const gate = gateIn(queue, this.number);
-    const fields = { queue: queue.id, settings: queue.settings };
-    const { kind } = await this.submit(
-      gate ? { kind: 'regulate', ...fields, gate } : { kind: 'configure', ...fields },
-    );
+    const { kind } = await this.submit(configuration(queue, gateIn(queue, this.number)));
     return kind === 'queueDone';
   }
 
@@ -135,4 +141,16 @@ export class QueueGroup {
       requests.submitTo(queuesModule, { module: 'queues', ...command }, { complete }, MEMBER_CALLER);
     });
   }
+}
+
+/** The oldest command that can carry the settings, so that a cluster of an earlier version takes it. */
+function configuration(
+  { id: queue, settings }: DefinedQueue,
+  gate: GateRules | undefined,
+): WithoutModule<QueueCommand> {
+  if (gate === undefined) return { kind: 'configure', queue, settings };
+  const { runningMax } = gate;
+  return runningMax === undefined
+    ? { kind: 'regulate', queue, settings, gate }
+    : { kind: 'regulateRunning', queue, settings, gate: { ...gate, runningMax } };
 }

@@ -65,17 +65,19 @@ export class Receivers {
   private readonly broker: QueueBroker;
   /** By queue, while it has receives. */
   private readonly lines = new Map<number, Line>();
-  /** By the id of a job, in any queue: each wakes a call that waits for its end. */
-  private readonly jobWaits = new Map<string, Line['sleepers']>();
+  /** Each wakes a call of `awaitChange`. By the id of a job, in any queue, or by that of a queue. */
+  private readonly changeWaits = new Map<string | number, Line['sleepers']>();
   /** Each ends a call of `firstOf`, and has the queue whose parts that waits at. */
   private readonly hangUps = new Map<() => void, DefinedQueue>();
 
   constructor(broker: QueueBroker) {
     this.broker = broker;
     broker.groups.listeners.push((group, queues) => {
-      if (this.lines.size + this.jobWaits.size > 0) group.service.hurry();
+      if (this.lines.size + this.changeWaits.size > 0) group.service.hurry();
       for (const queue of queues) this.wakeNext(queue);
-      for (const id of group.state.store.stories.gone) for (const wake of this.jobWaits.get(id) ?? []) wake();
+      if (this.changeWaits.size === 0) return;
+      for (const id of [...queues, ...group.state.store.stories.gone])
+        for (const wake of this.changeWaits.get(id) ?? []) wake();
     });
     broker.groups.endListeners.push(() => this.wakeAll());
     broker.directory.listeners.add((changes) => {
@@ -143,14 +145,14 @@ export class Receivers {
     return false;
   }
 
-  /** Waits until a job with this id leaves a part at this member. May end early. */
-  async awaitJob(id: string, client: WaitingClient, waitMs: number): Promise<void> {
+  /** Waits until a job with this id leaves a part at this member, or until a command touches the queue with this id. May end early. */
+  async awaitChange(id: string | number, client: WaitingClient, waitMs: number): Promise<void> {
     const { clock } = this.broker;
     if (client.isGone || this.isStopping) return;
-    const sleepers = this.jobWaits.get(id) ?? new Set();
-    this.jobWaits.set(id, sleepers);
+    const sleepers = this.changeWaits.get(id) ?? new Set();
+    this.changeWaits.set(id, sleepers);
     await sleep(sleepers, client, clock.nowMs() + waitMs, clock);
-    if (this.jobWaits.get(id)?.size === 0) this.jobWaits.delete(id);
+    if (this.changeWaits.get(id)?.size === 0) this.changeWaits.delete(id);
   }
 
   /**
@@ -268,7 +270,8 @@ export class Receivers {
     { attempt, count, hiddenMs, client, work, wantsStories }: ReceiveRequest,
   ): Promise<ReceivedMessage[]> {
     const { clock } = this.broker;
-    const deadLetters = queue.deadLetters && (await this.broker.deadLettersOf(queue, group.number));
+    const deadLetters =
+      this.broker.deadLetterQueueOf(queue) && (await this.broker.deadLettersOf(queue, group.number));
     const command: QueueTake = {
       kind: 'take',
       queue: queue.id,
@@ -312,7 +315,7 @@ export class Receivers {
 
   private wakeAll(): void {
     for (const line of this.lines.values()) wakeLine(line);
-    for (const sleepers of this.jobWaits.values()) for (const wake of sleepers) wake();
+    for (const sleepers of this.changeWaits.values()) for (const wake of sleepers) wake();
   }
 }
 

@@ -1,27 +1,32 @@
 /**
  * Work for queues that no client waits for. Every member keeps track of the groups that the directory names. The leader of a group
- * makes it follow the directory, and brings its letters to other groups. Each step may be repeated, also by two members at once.
+ * makes it follow the directory, brings its letters to other groups, and sends its recurring jobs. Each step may be repeated, also by two members at once.
  */
 
-import type { PartSettings } from '@synod/coordination/queues/queue-commands.ts';
+import { CATCH_UP_MS } from '@synod/coordination/queues/limits.ts';
+import type { DueRun, PartSettings } from '@synod/coordination/queues/queue-commands.ts';
 import { present } from '@synod/coordination/state/present.ts';
 import type { Timer } from '@synod/network/timers/timer-clock.ts';
 import type { Log } from '@synod/runtime/log/log.ts';
-import type { HealthFinding } from '../../../host/health.ts';
+import { type HealthFinding, warning } from '../../../host/health.ts';
 import type { BasicHost } from '../../../host/host.ts';
 import type { HostHolds } from '../../../services/backup/taking/backup-holds.ts';
+import { calendarAt } from '../model/calendar.ts';
 import { QUEUES_A_STEP } from '../model/limits.ts';
 import { activeTask, type DefinedQueue, inletsOf } from '../model/queue-definition.ts';
 import { SqsError } from '../model/sqs-error.ts';
 import type { QueueBroker } from './broker.ts';
+import { nameOfGroup } from './late-letters.ts';
 import { skipLostIds, skipLostVersions } from './lost-definitions.ts';
 import { runMoveTask } from './move-task.ts';
 import type { QueueGroup } from './queue-group.ts';
 
 /** Changes begin their work at once. This interval finds what failed, and what a former leader left. */
 const REVIEW_INTERVAL_MS = 1_000;
-/** Letters in one entry, unless a single one is larger. */
-const LETTER_BYTES_MAX = 128 * 1024;
+/** Letters or runs in one entry, unless a single one is larger. */
+const ENTRY_BYTES_MAX = 128 * 1024;
+/** Runs in one entry, and the time for finding their next due times. */
+const RUNS_MAX = { count: 500, ms: 5 } as const;
 /** Messages that one entry takes from an inlet. */
 const PASSED_ON_MAX = 50;
 
@@ -62,7 +67,7 @@ export class QueueUpkeep {
 
   findings(): HealthFinding[] {
     const led = [...this.broker.groups.served.values()].filter((group) => group.leads);
-    return led.flatMap((group) => [...group.lateLetters.findings()]);
+    return led.flatMap((group) => [...group.lateLetters.findings(), ...this.lateRuns(group)]);
   }
 
   private review(): void {
@@ -75,7 +80,10 @@ export class QueueUpkeep {
         group,
         busy.filter((id) => group.parts.has(id)),
       );
-      if (group.leads) this.begin(`parts of group ${group.number}`, () => this.mendParts(group));
+      if (!group.leads) continue;
+      this.begin(`parts of group ${group.number}`, () => this.mendParts(group));
+      if (group.state.store.recurring.nextDueMs <= this.broker.time.nowMs())
+        this.begin(`recurring jobs of group ${group.number}`, () => this.sendDueRuns(group));
     }
   }
 
@@ -137,7 +145,7 @@ export class QueueUpkeep {
 
   private async bringLetters(from: QueueGroup, toGroup: number): Promise<void> {
     while (!this.isStopped && from.leads) {
-      const letters = from.state.store.outbox.lettersTo(toGroup, LETTER_BYTES_MAX);
+      const letters = from.state.store.outbox.lettersTo(toGroup, ENTRY_BYTES_MAX);
       if (letters.length === 0) return;
       const through = present(letters.at(-1), 'a hand-over has a message').sequence;
       if (this.letters.isHeld) await this.broker.clock.pause(HELD_POLL_MS);
@@ -147,6 +155,31 @@ export class QueueUpkeep {
           await from.submit({ kind: 'handedOver', toGroup, through });
         });
     }
+  }
+
+  private async sendDueRuns(group: QueueGroup): Promise<void> {
+    const { clock, time } = this.broker;
+    while (!this.isStopped && group.leads) {
+      const runs: DueRun[] = [];
+      const endMs = clock.nowMs() + RUNS_MAX.ms;
+      let bytes = 0;
+      for (const run of group.state.store.recurring.dueRuns(time.nowMs(), calendarAt(time.nowMs()))) {
+        bytes += run.job.message.content.length;
+        if (bytes > ENTRY_BYTES_MAX && runs.length > 0) break;
+        if (runs.push(run) === RUNS_MAX.count || clock.nowMs() > endMs) break;
+      }
+      if (runs.length === 0) return;
+      await group.submit({ kind: 'recur', runs });
+    }
+  }
+
+  private *lateRuns({ number, state }: QueueGroup): Generator<HealthFinding> {
+    const { nextDueMs } = state.store.recurring;
+    if (nextDueMs < this.broker.time.nowMs() - CATCH_UP_MS)
+      yield warning(
+        `Recurring jobs in ${nameOfGroup(number)} were due at ${new Date(nextDueMs).toISOString()}, and are not sent yet.`,
+        'If the group is full, make room in it. Otherwise give them longer periods, or spread their due times.',
+      );
   }
 
   /** Begins a job after the current apply, unless it runs already. */

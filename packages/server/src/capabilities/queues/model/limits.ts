@@ -24,6 +24,7 @@ export const MESSAGE_SIZE: WholeRange = { min: 1024, max: MESSAGE_BYTES_MAX };
 export const MESSAGES_A_RECEIVE: WholeRange = { min: 1, max: 10 };
 export const RECEIVES_BEFORE_DEAD: WholeRange = { min: 1, max: 1_000 };
 export const RESULTS_A_LIST: WholeRange = { min: 1, max: 1_000 };
+export const JOBS_A_LIST_DEFAULT = 100;
 export const MOVES_A_SECOND: WholeRange = { min: 1, max: 500 };
 /** A queue keeps no more than the most that a list shows. */
 export const TASKS_A_LIST: WholeRange = { min: 1, max: 10 };
@@ -42,6 +43,14 @@ export const ERROR_LENGTH_MAX = 2_000;
 /** How long the id and the result of a job stay after its end. */
 export const KEEP_SECONDS: WholeRange = { min: 0, max: 366 * 86_400 };
 export const KEEP_SECONDS_DEFAULT = 86_400;
+/** The backoffs that one job may list. */
+export const BACKOFFS_MAX = 32;
+export const BACKOFF_SECONDS: WholeRange = { min: 0, max: LONG_DELAY_MS_MAX / 1000 };
+export const TIMEOUT_SECONDS: WholeRange = { min: 1, max: VISIBILITY_SECONDS.max };
+export const EVERY_SECONDS: WholeRange = { min: 1, max: 366 * 86_400 };
+/** The id of a run is this id, `@`, and the due time. */
+export const RECURRING_ID_LENGTH_MAX = 100;
+export const PATTERN_LENGTH_MAX = 500;
 export const RATE_LIMIT = {
   count: { min: 0, max: 1_000_000_000 },
   perMs: { min: 1_000, max: 31 * 86_400_000 },

@@ -1,4 +1,5 @@
 /** What never changes in a message, as the bytes that the state keeps: its id, the version of the format, and the fields. */
+import { hash } from 'node:crypto';
 import { ByteReader, ByteWriter, MalformedBytes } from '@synod/consensus';
 import { COUNT, type FieldCodec, fieldsOf, LATIN1, listOf, optional } from '@synod/consensus/bytes/fields.ts';
 import { MESSAGE_ID_BYTES } from '@synod/coordination/queues/queue-commands.ts';
@@ -54,6 +55,11 @@ export function decodeContent(bytes: Uint8Array): MessageContent {
 export function messageIdOf(bytes: Uint8Array): string {
   const hex = bufferOf(bytes).toString('hex', 0, MESSAGE_ID_BYTES);
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-4${hex.slice(13, 16)}-a${hex.slice(17, 20)}-${hex.slice(20)}`;
+}
+
+/** The id of a job's message, and so its part, follow from the id of the job (U7). Members of all releases must compute the same. */
+export function messageIdOfJob(queue: number, id: string): Buffer {
+  return hash('sha256', JSON.stringify([queue, id]), 'buffer').subarray(0, MESSAGE_ID_BYTES);
 }
 
 /** All have one length, so that they also sort as texts. */

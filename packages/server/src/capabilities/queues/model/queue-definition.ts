@@ -93,9 +93,9 @@ export function entrancesOf(definition: QueueDefinition): readonly number[] {
 }
 
 export function gateIn({ definition }: DefinedQueue, group: number): GateRules | undefined {
-  const { isPaused = false, limit } = definition.gate ?? {};
+  const { isPaused = false, limit, runningMax } = definition.gate ?? {};
   if (inletsOf(definition).includes(group)) return { isPaused: true, limit: undefined };
-  return definition.gate && { isPaused, limit };
+  return definition.gate && { isPaused, limit, ...(runningMax && { runningMax }) };
 }
 
 export function activeTask({ tasks: [task] }: QueueDefinition): MoveTask | undefined {

@@ -1,0 +1,104 @@
+/**
+ * Limits the calls that a connection has under way, so that a program may begin any number at once. The others wait here, and
+ * their timeout begins when they leave. Each kind of call has a lane, so a heartbeat never waits behind a flood of sends.
+ */
+
+import type { EtcdClient } from '@synod/client/etcd-client.ts';
+import { mayPass } from '@synod/client/patience.ts';
+import { TimeoutError } from './errors.ts';
+
+/** The weight under way, of which each busy lane gets an equal share. An operation weighs 1, and so do WEIGHT_BYTES. */
+const WINDOW_WEIGHT = 1_024;
+const WEIGHT_BYTES = 4_096;
+
+/** Calls of one lane leave in their order. */
+export interface Pace {
+  readonly lane: string;
+  readonly operations: number;
+  readonly bytes: number;
+}
+
+interface WaitingCall {
+  readonly sinceMs: number;
+  readonly send: () => void;
+  readonly reject: (error: Error) => void;
+  next: WaitingCall | undefined;
+}
+
+interface Lane {
+  readonly name: string;
+  /** Of its calls under way. It has some whenever calls wait. */
+  weight: number;
+  /** When a member last answered while calls waited. */
+  answeredMs: number;
+  first: WaitingCall | undefined;
+  last: WaitingCall | undefined;
+}
+
+export class CallPacer {
+  private readonly client: Pick<EtcdClient, 'clock' | 'options'>;
+  private readonly lanes = new Map<string, Lane>();
+
+  constructor(client: CallPacer['client']) {
+    this.client = client;
+  }
+
+  /** Rejects with TimeoutError if the call has waited for a whole timeout in which its lane got no answer. */
+  run<Answer>({ lane: name, operations, bytes }: Pace, call: () => Promise<Answer>): Promise<Answer> {
+    const weight = operations + Math.floor(bytes / WEIGHT_BYTES);
+    const lane = this.lanes.get(name) ?? this.open(name);
+    if (lane.first === undefined && this.hasRoom(lane)) return this.send(lane, weight, call);
+    return new Promise((resolve, reject) => {
+      const send = (): void => resolve(this.send(lane, weight, call));
+      const waiting = { sinceMs: this.client.clock.nowMs(), send, reject, next: undefined };
+      if (lane.last === undefined) lane.first = waiting;
+      else lane.last.next = waiting;
+      lane.last = waiting;
+    });
+  }
+
+  private open(name: string): Lane {
+    const lane = { name, weight: 0, answeredMs: Number.NEGATIVE_INFINITY, first: undefined, last: undefined };
+    this.lanes.set(name, lane);
+    return lane;
+  }
+
+  private hasRoom({ weight }: Lane): boolean {
+    return weight < WINDOW_WEIGHT / this.lanes.size;
+  }
+
+  private send<Answer>(lane: Lane, weight: number, call: () => Promise<Answer>): Promise<Answer> {
+    lane.weight += weight;
+    const answer = call();
+    answer.then(
+      () => this.ended(lane, weight, true),
+      (error: unknown) => this.ended(lane, weight, !mayPass(error)),
+    );
+    return answer;
+  }
+
+  private ended(lane: Lane, weight: number, wasAnswered: boolean): void {
+    lane.weight -= weight;
+    if (lane.first !== undefined) this.moveOn(lane, wasAnswered);
+    if (lane.weight === 0) this.lanes.delete(lane.name);
+  }
+
+  private moveOn(lane: Lane, wasAnswered: boolean): void {
+    const { clock, options } = this.client;
+    const nowMs = clock.nowMs();
+    if (wasAnswered) lane.answeredMs = nowMs;
+    let stalled: TimeoutError | undefined;
+    for (let waiting = lane.first; waiting !== undefined; waiting = lane.first) {
+      const isLate = nowMs - Math.max(waiting.sinceMs, lane.answeredMs) >= options.commandTimeoutMs;
+      if (!isLate && !this.hasRoom(lane)) return;
+      lane.first = waiting.next;
+      if (lane.first === undefined) lane.last = undefined;
+      if (isLate) {
+        stalled ??= new TimeoutError(
+          'The call was not sent, because the cluster has not answered the calls before it',
+        );
+        waiting.reject(stalled);
+      } else waiting.send();
+    }
+  }
+}
