@@ -14,7 +14,7 @@ import type { FieldPair } from '../http2/hpack/encoder.ts';
 import type { HeaderList } from '../http2/hpack/header-field.ts';
 import type { Http2Stream, StreamHandler } from '../http2/stream.ts';
 import { type DeadlineLinks, DeadlineWheel } from './deadline-wheel.ts';
-import { GRPC_LIMITS, type GrpcLimits, KEPT_HEADS_MAX } from './limits.ts';
+import { CLIENT_STALL_MS, GRPC_LIMITS, type GrpcLimits, KEPT_HEADS_MAX } from './limits.ts';
 import {
   MessageReader,
   type MessageSink,
@@ -90,7 +90,7 @@ export class GrpcClient {
 
   constructor(http2: Http2Client, options: GrpcClientOptions = {}) {
     this.http2 = http2;
-    this.deadlines = new DeadlineWheel(http2.clock);
+    this.deadlines = new DeadlineWheel(http2.clock, CLIENT_STALL_MS);
     this.authority = options.authority ?? 'localhost';
     this.limits = {
       messageBytesMax: options.messageBytesMax ?? ANSWER_BYTES_MAX,

@@ -28,12 +28,17 @@ class SlotHead implements DeadlineLinks {
 export class DeadlineWheel {
   private readonly clock: TimerClock;
   private readonly slots: readonly SlotHead[] = Array.from({ length: DEADLINE_SLOTS }, () => new SlotHead());
+  private readonly stallMs: number;
   private count = 0;
   /** Slots up to this tick have been checked. */
   private tickDone: number;
+  /** While a stall's grace lasts: when it ends. */
+  private graceEndsMs: number | undefined = undefined;
   private timer: Timer | undefined = undefined;
 
-  constructor(clock: TimerClock) {
+  /** @param stallMs if the timer is this late, the process was blocked. Deadlines then pass this much later. */
+  constructor(clock: TimerClock, stallMs = Number.POSITIVE_INFINITY) {
+    this.stallMs = stallMs;
     this.clock = clock;
     this.tickDone = Math.floor(clock.nowMs() / DEADLINE_TICK_MS);
   }
@@ -68,6 +73,9 @@ export class DeadlineWheel {
   advance(): void {
     const nowMs = this.clock.nowMs();
     const tick = Math.floor(nowMs / DEADLINE_TICK_MS);
+    if ((tick - this.tickDone) * DEADLINE_TICK_MS > this.stallMs) this.graceEndsMs ??= nowMs + this.stallMs;
+    if (this.count > 0 && nowMs < (this.graceEndsMs ?? 0)) return;
+    this.graceEndsMs = undefined;
     const first = Math.max(this.tickDone + 1, tick - DEADLINE_SLOTS + 1);
     this.tickDone = tick;
     for (let due = first; due <= tick; due++) this.expire(this.slots[due % DEADLINE_SLOTS]!, nowMs);

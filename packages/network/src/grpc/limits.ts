@@ -27,3 +27,5 @@ export const DEADLINE_SLOTS = 512;
 export const KEPT_TRAILERS_MAX = 256;
 /** Encoded heads of client calls that are kept, by path. At this number all are dropped. */
 export const KEPT_HEADS_MAX = 256;
+/** A client that was blocked this long gets as long again to write its requests and read its answers. */
+export const CLIENT_STALL_MS = 1_000;

@@ -60,6 +60,15 @@ describe('deadline wheel', () => {
     );
   });
 
+  it('after the process was blocked, deadlines get one grace', () => {
+    let nowMs = 0;
+    const wheel = new DeadlineWheel({ ...SYSTEM_CLOCK, nowMs: () => nowMs }, 1_000);
+    const passedAt: number[] = [];
+    wheel.add(new Deadline(5_000, () => passedAt.push(nowMs)));
+    for (nowMs of [9_000, 9_990, 20_000]) wheel.advance();
+    assert.deepEqual(passedAt, [20_000]);
+  });
+
   it('a deadline may remove others when it passes', () => {
     let nowMs = 0;
     const wheel = new DeadlineWheel({ ...SYSTEM_CLOCK, nowMs: () => nowMs });

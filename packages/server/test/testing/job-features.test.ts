@@ -1,12 +1,19 @@
 /** Time limits, the rules of one job, replacing, limits, events, lists and recurring jobs, in the simulated time of the test kit. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { InvalidError, JobFailedError, type Queue, SendManyError } from '@synod/sdk';
+import { InvalidError, JobFailedError, type JobState, type Queue, SendManyError } from '@synod/sdk';
 import { simulateCluster } from '../../src/testing/simulated-cluster.ts';
 
 const QUIET = { onError() {} };
 const hang = () => new Promise(() => {});
-const idsOf = async (queue: Queue<unknown>, state) => (await queue.jobs(state)).jobs.map(({ id }) => id);
+const idsOf = async (queue: Queue<unknown>, state: JobState) =>
+  (await queue.jobs(state)).jobs.map(({ id }) => id);
+
+async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const list: Item[] = [];
+  for await (const item of items) list.push(item);
+  return list;
+}
 
 async function application(context: TestContext, options = {}) {
   const cluster = await simulateCluster(options);
@@ -22,7 +29,7 @@ function heldHandlers() {
     resolve(result?: unknown): void;
     reject(error: unknown): void;
   }[] = [];
-  const handler = ({ data }, signal) =>
+  const handler = ({ data }: { data: unknown }, signal: AbortSignal) =>
     new Promise((resolve, reject) => runs.push({ data, signal, resolve, reject }));
   return { runs, handler, seen: () => runs.map(({ data }) => data) };
 }
@@ -67,7 +74,7 @@ test('a handler that returned has succeeded, whatever it returned', async (conte
   const { synod } = await application(context);
   const circular = { request: {} };
   circular.request = circular;
-  const results = {
+  const results: Record<string, unknown> = {
     circular,
     throwing: { toJSON: () => assert.fail('no') },
     callable: () => {},
@@ -221,7 +228,7 @@ test('another process follows progress, results and failures, through a killed l
   const follower = await cluster.connect({
     endpoints: [cluster.leader!, ...cluster.members.filter((name) => name !== cluster.leader)],
   });
-  const events = Array.fromAsync(await follower.queue('reports').events({ signal: stop.signal }));
+  const events = all(await follower.queue('reports').events({ signal: stop.signal }));
   await queue.work(async (message) => {
     if (message.data === 'bad') throw 'no data';
     await message.progress(50);
@@ -262,7 +269,7 @@ test('jobs are listed by state, in pages', async (context) => {
   await Promise.all([done!.finish(7), retrying!.postpone(99), failed!.fail('no', { final: true })]);
   await queue.sendMany(Array.from({ length: 4_500 }, (_, data) => ({ data })));
   await queue.send(1, { id: 'delayed', delayMs: 99_000 });
-  for (const state of ['done', 'running', 'retrying', 'failed', 'delayed'])
+  for (const state of ['done', 'running', 'retrying', 'failed', 'delayed'] as const)
     assert.deepEqual(await idsOf(queue, state), [state]);
   const pages: unknown[][] = [];
   for (let from: string | undefined; pages.length === 0 || from !== undefined; ) {
@@ -305,13 +312,13 @@ test('recurring jobs are listed, outlast a purge, and end with their queue', asy
   await queue.setRecurring('b', 2, { everySeconds: 10, priority: 3 });
   await queue.setRecurring('a', 1, { pattern: '0 3 * * *', timeZone: 'Asia/Tokyo' });
   await queue.purge();
-  const [a, b] = await Array.fromAsync(queue.recurring());
+  const [a, b] = await all(queue.recurring());
   assert.deepEqual([a!.id, a!.data, a!.nextAt.getUTCHours(), b!.everySeconds], ['a', 1, 18, 10]);
   await cluster.pass(22_000);
   assert.equal((await queue.counts()).ready, 2);
   await queue.delete();
   await cluster.pass(22_000);
-  assert.deepEqual([await Array.fromAsync(queue.recurring()), (await queue.counts()).ready], [[], 0]);
+  assert.deepEqual([await all(queue.recurring()), (await queue.counts()).ready], [[], 0]);
 });
 
 test('after a long outage, one job stands for the old due times', async (context) => {
@@ -322,7 +329,7 @@ test('after a long outage, one job stands for the old due times', async (context
   await cluster.pass(5.5 * 3_600_000);
   await cluster.restart('m1');
   await cluster.pass(5_000);
-  const [{ nextAt }] = await Array.fromAsync(queue.recurring());
+  const { nextAt } = (await all(queue.recurring()))[0]!;
   assert.deepEqual([(await queue.counts()).ready, Math.round((+nextAt - +cluster.now) / 60_000)], [1, 30]);
 });
 
@@ -336,7 +343,7 @@ test('sendMany keeps the order, counts duplicates, and says how far it came', as
     }
   }
   assert.deepEqual(await queue.sendMany(rows()), { sent: 2_400, duplicates: 100 });
-  const bodies = await Array.fromAsync(queue.peek(), ({ body }) => Number(body));
+  const bodies = (await all(queue.peek())).map(({ body }) => Number(body));
   assert.deepEqual(
     bodies,
     Array.from({ length: 2_400 }, (_, data) => data),
