@@ -7,6 +7,7 @@ import {
   type DescribedQueue,
   defaultDeadLetterQueue,
   redrivePolicy,
+  type SentJob,
 } from '@synod/client/queue-messages.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { checkChoice, checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
@@ -58,6 +59,7 @@ const CONCURRENCY_MAX = 120_000;
 const RETENTION_SECONDS_MAX = 1_209_600;
 /** The first queue of a group waits for an election. */
 const FOUNDING_MS = 10_000;
+const PLAIN_SENDS = ['SendMessage', 'SendJob'];
 /** A longer message or result gains little from a burst. */
 const BURST_TEXT_LENGTH_MAX = 2_048;
 
@@ -78,10 +80,15 @@ export class QueueCalls {
   private creating: Promise<void> | undefined;
   /** Whether `creating` includes the dead-letter queue, for jobs with attempts of their own. */
   private needsDeadLetters = false;
+  /** False after a cluster of an earlier version has refused that action. */
+  private hasSendJobs = true;
   /** Undefined after a member of an earlier release has refused a burst. */
   private bursts: QueueBursts | undefined = new QueueBursts({
     alone: (action, { Input, Invocation }) => this.callAlone(action, Input, { invocation: Invocation }),
-    together: (action, calls) => this.callTogether(action, calls),
+    together: (action, calls) =>
+      this.hasSendJobs && PLAIN_SENDS.includes(action)
+        ? this.sendTogether(action, calls)
+        : this.callTogether(action, calls),
   });
 
   constructor(requests: Requests, name: string, options: QueueOptions) {
@@ -178,6 +185,21 @@ export class QueueCalls {
       ) as Promise<Output>;
     bursts?.flush();
     return this.callAlone(action, input, options);
+  }
+
+  /** One command costs the members a third of a burst. An invalid call has no effect, so its sends may go again by themselves. */
+  private async sendTogether(action: string, calls: readonly BurstCall[]): Promise<BurstOutput> {
+    try {
+      const { Jobs } = await this.callAlone<{ Jobs: SentJob[] }>('SendJobs', {
+        Entries: calls.map(({ Input }) => Input),
+      });
+      return { Outputs: Jobs.map(({ Id }) => ({ MessageId: Id })) };
+    } catch (error) {
+      if (!(error instanceof InvalidError)) throw error;
+      if (isRefusal(error, 'InvalidAction') || isRefusal(error, 'UnsupportedOperation'))
+        this.hasSendJobs = false;
+      return await this.callTogether(action, calls);
+    }
   }
 
   private async callTogether(action: string, Calls: readonly BurstCall[]): Promise<BurstOutput> {

@@ -8,13 +8,20 @@ import { queueMember } from './queue-member.ts';
 
 const { host, endpoint } = await queueMember({ after });
 const serve = host.calls.call.bind(host.calls);
+const asEarlierRelease = (call: OwnCall) => serve({ ...call, action: 'Unknown' });
 let queues = 0;
 
-/** @param onBurst takes the place of the member */
-async function application(context: TestContext, onBurst = serve) {
+async function losingTheAnswer(call: OwnCall): Promise<never> {
+  await serve(call);
+  throw new OwnCallError(STATUS.unavailable, 'lost');
+}
+
+/** These take the place of the member. */
+async function application(context: TestContext, { onBurst = serve, onSendJobs = serve } = {}) {
   const actions: string[] = [];
   context.mock.method(host.calls, 'call', (call: OwnCall) => {
     if (/^(Send|Finish)/.test(call.action)) actions.push(call.action);
+    if (call.action === 'SendJobs') return onSendJobs(call);
     return call.action.endsWith('Burst') ? onBurst(call) : serve(call);
   });
   const synod = await connect(endpoint);
@@ -29,7 +36,7 @@ test('jobs and their results share requests, and each keeps its own result', asy
   const { actions, queue } = await application(context);
   const ids = Array.from({ length: 40 }, (_, at) => `${at}`);
   await Promise.all(ids.map((id) => queue.send(id, { id })));
-  assert.deepEqual(actions.splice(0), ['SendJobBurst', 'SendJobBurst']);
+  assert.deepEqual(actions.splice(0), ['SendJobs', 'SendJobs']);
   await queue.work(({ data }) => data, { concurrency: 10 });
   assert.deepEqual(await Promise.all(ids.map((id) => queue.result(id))), ids);
   assert.ok(actions.includes('FinishMessageBurst') && actions.length < 20, `${actions}`);
@@ -42,22 +49,32 @@ test('a refused call gets its own error, and the others succeed', async (context
   assert.deepEqual(
     [actions, await bodies()],
     [
-      ['SendMessageBurst', 'SendMessage'],
+      ['SendJobs', 'SendMessageBurst', 'SendMessage'],
       ['a', 'b'],
     ],
   );
 });
 
+test('sends whose answer is lost have no second effect, and get the ids of their messages', async (context) => {
+  let attempts = 0;
+  const { queue } = await application(context, {
+    onSendJobs: (call) => (++attempts > 1 ? serve(call) : losingTheAnswer(call)),
+  });
+  const sent = await Promise.all([queue.send('a'), queue.send('a')]);
+  assert.deepEqual([attempts, (await queue.receive({ count: 10 })).map(({ id }) => id)], [2, sent]);
+  attempts = 0;
+  assert.equal(await queue.trySend('b', { id: 'b' }), true);
+});
+
 test('a burst whose answer is lost has no second effect, also if it then meets an earlier release', async (context) => {
   let attempts = 0;
-  const { actions, send, bodies } = await application(context, async (call) => {
-    if (++attempts > 2) return await serve({ ...call, action: 'Unknown' });
-    await serve(call);
-    throw new OwnCallError(STATUS.unavailable, 'lost');
+  const { actions, send, bodies } = await application(context, {
+    onSendJobs: asEarlierRelease,
+    onBurst: (call) => (++attempts > 2 ? asEarlierRelease(call) : losingTheAnswer(call)),
   });
   await send('a', 'a');
   await send('b', 'c');
-  assert.deepEqual([attempts, actions.length, await bodies()], [3, 7, ['a', 'a', 'b', 'c']]);
+  assert.deepEqual([attempts, actions.length, await bodies()], [3, 8, ['a', 'a', 'b', 'c']]);
 });
 
 test('a call of a burst cannot name another queue, and a burst has a limit', async (context) => {

@@ -51,8 +51,8 @@ export const failMessage = attemptAction(async (attempt) => {
   };
 });
 
-export const postponeMessage = attemptAction(({ call, queue, receipt }) => {
-  call.member.broker.demandJobRules('Postponing a job');
+export const postponeMessage = attemptAction(async ({ call, queue, receipt }) => {
+  await call.member.broker.demandJobRules('Postponing a job');
   const delayMs = call.input.whole('DelayMs', { min: 0, max: LONG_DELAY_MS_MAX }) ?? 0;
   return { kind: 'postpone', queue: queue.id, receipt, delayMs };
 });

@@ -19,7 +19,7 @@ export async function getJobEvents(call: ActionCall): Promise<AnsweredEvents> {
   const places = placesIn(input.text('NextToken'));
   for (;;) {
     const answer = await broker.use(permittedName(call, 'read'), async (queue) => {
-      broker.demandJobRules('Following the events of jobs');
+      await broker.demandJobRules('Following the events of jobs');
       const read = async (group: number) => {
         const from = places && (places.get(group) ?? NO_LOG);
         return { group, ...(await broker.router.read(group, 'readEvents', { queue, from })) };

@@ -21,7 +21,7 @@ export async function listJobs(call: ActionCall): Promise<object> {
   if (state === undefined) throw invalidValue('State', asked, `Must be one of ${JOB_STATES.join(', ')}`);
   if (state === 'failed') return await listFailedJobs(call);
   const queue = await broker.current(permittedName(call, 'read'));
-  broker.demandJobRules('A list of jobs');
+  await broker.demandJobRules('A list of jobs');
   const count = input.whole('MaxResults', RESULTS_A_LIST) ?? JOBS_A_LIST_DEFAULT;
   const token = input.text('NextToken') ?? '0:';
   const [, first, place] = (hasEnded(state) ? TOKEN : TOKEN_OF_MESSAGE).exec(token) ?? [];

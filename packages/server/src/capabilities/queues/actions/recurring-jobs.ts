@@ -24,7 +24,7 @@ const FEATURE = 'A recurring job';
 export const setRecurringJob = singleAction('readwrite', async (call, queue) => {
   const { input } = call;
   const { broker } = call.member;
-  broker.demandJobRules(FEATURE);
+  await broker.demandJobRules(FEATURE);
   const messageId = messageIdOfJob(queue.id, idIn(input));
   const { schedule, dueMs } = readSchedule(input, broker.time.nowMs());
   const job = { ...readJob(call, queue, input, messageId), rules: readRules(call, queue, input) };
@@ -34,7 +34,7 @@ export const setRecurringJob = singleAction('readwrite', async (call, queue) => 
 });
 
 export const removeRecurringJob = singleAction('readwrite', async ({ input, member: { broker } }, queue) => {
-  broker.demandJobRules(FEATURE);
+  await broker.demandJobRules(FEATURE);
   const id = idIn(input);
   const group = entranceOf(queue, messageIdOfJob(queue.id, id));
   return [
@@ -46,7 +46,7 @@ export const removeRecurringJob = singleAction('readwrite', async ({ input, memb
 export async function listRecurringJobs(call: ActionCall): Promise<object> {
   const { broker } = call.member;
   const queue = await broker.current(permittedName(call, 'read'));
-  broker.demandJobRules(FEATURE);
+  await broker.demandJobRules(FEATURE);
   const count = call.input.whole('MaxResults', RESULTS_A_LIST) ?? JOBS_A_LIST_DEFAULT;
   const question = { part: queue.id, from: call.input.token('NextToken') ?? '', count };
   const pages = await Promise.all(

@@ -17,7 +17,7 @@ export async function regulateQueue(call: ActionCall): Promise<object> {
   const perMs = input.whole('RateLimitPeriodMs', RATE_LIMIT.perMs) ?? 1000;
   const concurrency = input.whole('Concurrency', { min: 0, max: IN_FLIGHT_MAX });
   member.broker.demandJobs();
-  if (concurrency) member.broker.demandJobRules('A limit of running jobs');
+  if (concurrency) await member.broker.demandJobRules('A limit of running jobs');
   await member.broker.change(name, (queue) => {
     const { definition } = queue;
     if (definition.groups.length - inletsOf(definition).length > 1) {

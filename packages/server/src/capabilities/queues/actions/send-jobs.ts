@@ -49,7 +49,7 @@ export const sendJob = singleAction('write', async (call, queue) => {
 /** The jobs for one part are one log entry. A wrong entry fails them all. */
 export const sendJobs = singleAction('write', async (call, queue) => {
   const { broker } = call.member;
-  broker.demandJobRules(
+  await broker.demandJobRules(
     'sendMany(), trySend(), or a send with `replace`, `attempts`, `backoffSeconds` or `timeoutSeconds`',
   );
   const given = call.input.list('Entries');

@@ -234,7 +234,9 @@ export class QueueBroker {
   }
 
   /** Does not wait for the version as `demandVersion` does, because the client library would time out first. */
-  demandJobRules(what: string): void {
+  async demandJobRules(what: string): Promise<void> {
+    // The library repeats a refused call in another form, so no member may have accepted it before.
+    if (!this.hasJobRules) await catchUp(this.service);
     if (!this.hasJobRules)
       throw new SqsError(
         'UnsupportedOperation',
