@@ -47,6 +47,7 @@ export function queueSurface(member: GuardedMember): Surface {
           'ListMessageMoveTasks',
           'GetJob',
           'ListFailedJobs',
+          'ListRecurringJobs',
         ].map((action) => ask(action)),
         ask<{ Queues: { IsPaused: boolean }[] }>('DescribeQueues').then(({ Queues }) => Queues[0]?.IsPaused),
       ]),
@@ -57,8 +58,10 @@ export function queueSurface(member: GuardedMember): Surface {
       const RedrivePolicy = JSON.stringify({ deadLetterTargetArn: arn, maxReceiveCount: 1 });
       if (/Queues|Start/.test(call))
         await ask('CreateQueue', { QueueName: `${name}-${SECRET}`, Attributes: { RedrivePolicy } });
-      const Id = /Job|Progress/.test(call) && !call.startsWith('SendJob') ? await seedJob(ask, call) : 'a';
-      const received = /^(Delete|Change|Fail|Finish)Message|Progress/.test(call)
+      const needsJob = /(Get|Retry|Remove)Job$|FailedJobs|Progress/.test(call);
+      const Id = needsJob ? await seedJob(ask, call) : 'a';
+      if (call.includes('Recurring')) await ask('SetRecurringJob', { Id, MessageBody: SECRET });
+      const received = /^(Delete|Change|Fail|Finish|Postpone)Message|Progress/.test(call)
         ? await ask<{ Messages: { ReceiptHandle: string }[] }>('ReceiveMessage', {
             VisibilityTimeout: 43_200,
           })
@@ -73,7 +76,7 @@ export function queueSurface(member: GuardedMember): Surface {
         ...input,
         ...entry,
         Entries: [entry],
-        Calls: [{ Input: { ...input, ...entry } }],
+        Calls: [{ Input: { ...input, ...entry, Entries: [entry] } }],
         QueueName: call === 'CreateQueue' ? `${name}-new` : name,
         Label: call === 'AddPermission' ? 'new' : 'old',
       };
@@ -111,6 +114,8 @@ function inputFor(name: string, arn: string): object {
     Progress: '1',
     Result: '1',
     IsPaused: 'true',
+    State: 'waiting',
+    EverySeconds: 86_400,
     SourceArn: arn,
     TaskHandle: btoa(JSON.stringify({ taskId: 'none', sourceArn: arn })),
     AttributeNames: ['All'],

@@ -199,3 +199,15 @@ test('mistakes are refused', async () => {
   ])
     await assert.rejects(call, InvalidError);
 });
+
+test('a recurring job is postponed and followed, under a limit of running jobs', async () => {
+  const queue = synod.queue('recurring', { concurrency: 1 });
+  const events = await queue.events();
+  await queue.setRecurring('tick', 7, { everySeconds: 1, attempts: 1 });
+  let calls = 0;
+  await using _worker = await queue.work((message) => (calls++ === 0 ? message.postpone(0) : message.data));
+  const { value } = await events.next();
+  assert.partialDeepStrictEqual(value, { kind: 'done', attempt: 1, result: 7 });
+  assert.equal((await queue.jobs('done')).jobs[0]?.id, value.id);
+  await queue.removeRecurring('tick');
+});

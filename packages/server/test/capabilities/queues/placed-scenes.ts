@@ -5,6 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
 import { BackupHolds } from '@synod/coordination/control/backup-holds.ts';
 import { until } from '@synod/network/test/until.ts';
+import { connect } from '@synod/sdk';
 import { Receivers } from '../../../src/capabilities/queues/broker/receivers.ts';
 import { SqsError } from '../../../src/capabilities/queues/model/sqs-error.ts';
 import { QuestionStreams } from '../../../src/capabilities/queues/streams/question-streams.ts';
@@ -89,6 +90,39 @@ export const REQUESTS: Record<string, Scene> = {
     assert.equal(JSON.parse(Attributes['SynodStory']!).Id, 'a');
     await queue.call('FinishMessage', { ReceiptHandle, Result: '7' });
     assert.partialDeepStrictEqual(await ended, { State: 'done', Result: '7' });
+  },
+
+  async 'U10 U13 the jobs of a queue with a part in each group are sent, listed, followed and recur'(
+    context,
+    spread,
+    client,
+  ) {
+    await using synod = await connect({
+      endpoints: endpointOf(spread.outsiders[0]!).replace('--endpoints=', ''),
+      timeoutMs: 30_000,
+    });
+    const queue = synod.queue('spread-jobs', { parts: 2 });
+    const ids = [...'abcdefgh'];
+    assert.deepEqual(await queue.sendMany([...ids, 'a'].map((id) => ({ data: id, id, attempts: 2 }))), {
+      sent: 8,
+      duplicates: 1,
+    });
+    const first = await queue.jobs('waiting', { limit: 5 });
+    const rest = await queue.jobs('waiting', { from: first.next });
+    assert.deepEqual([...first.jobs, ...rest.jobs].map(({ id }) => id).sort(), ids);
+    for (const id of ids) await queue.setRecurring(id, 1, { everySeconds: id === 'a' ? 1 : 86_400 });
+    const page = await client.call('ListRecurringJobs', {
+      QueueUrl: queue.name,
+      MaxResults: 3,
+      NextToken: 'b',
+    });
+    assert.partialDeepStrictEqual(page, { Jobs: [{ Id: 'b' }, { Id: 'c' }, { Id: 'd' }], NextToken: 'e' });
+    suspendPollTimeouts(context);
+    const events = await queue.events();
+    await queue.work(() => {});
+    const open = new Set([...ids, 'a@']);
+    for await (const { id } of events) if (open.delete(id!.slice(0, 2)) && open.size === 0) break;
+    await queue.removeRecurring('a');
   },
 
   async 'Q7 Q29 a queue with a part in each group gives each message to one long poll, and repeats a receive'(

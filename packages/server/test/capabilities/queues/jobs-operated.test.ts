@@ -1,0 +1,52 @@
+/** Jobs as an operator meets them: in health, in the metrics, and after a restore. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { until } from '@synod/network/test/until.ts';
+import { connect } from '@synod/sdk';
+import { backUp, restoredCluster, temporaryDirectory } from '../../backup/test-backups.ts';
+import { ANY_PORT, queueMember } from './queue-member.ts';
+
+const DAY_SECONDS = 86_400;
+
+test('health and a metric warn a day before a waiting job is deleted, and the remedy ends that', async (context) => {
+  const { endpoint, synod: command, metrics, pass } = await queueMember(context);
+  await using synod = await connect(endpoint);
+  await synod.queue('mail').send(1);
+  await synod.queue('brief', { retentionSeconds: 3_600 }).send(1);
+  const failing = synod.queue('failing', { attempts: 1 });
+  await failing.send(1);
+  await (await failing.receive())[0]!.fail('no');
+  await command('queue set failing-dead MessageRetentionPeriod=345600');
+  const warnings = async () => (await command('health')).stdout.match(/The queue \S+ deletes.*/g) ?? [];
+  await pass(3_000);
+  assert.deepEqual(await warnings(), []);
+  await pass(3 * DAY_SECONDS);
+  assert.match((await warnings()).join('\n'), /^The queue mail deletes its oldest message in 23 h[^\n]*$/);
+  assert.match(await metrics(), /synod_queue_retention_used_ratio\{queue="mail"\} 0\.75\d/);
+  const [, remedy] = /`synod (queue set mail .*?)`/s.exec((await command('health')).stdout)!;
+  await command(remedy!);
+  assert.deepEqual(await warnings(), []);
+});
+
+test('a restore has the recurring jobs, the rules of a job, its replacement, and the limit', async (context) => {
+  const { endpoint, member } = await queueMember(context);
+  await using original = await connect(endpoint);
+  const before = original.queue('reports', { concurrency: 1 });
+  await before.send('old', { id: 'a' });
+  await before.receive({ visibilitySeconds: 1 });
+  await before.send('new', { id: 'a', replace: true, attempts: 1 });
+  await original.queue('ticks').setRecurring('tick', 1, { everySeconds: 1 });
+  const target = temporaryDirectory(context);
+  await backUp(member, target);
+  const { members } = await restoredCluster(context, { target }, { size: 1, sqs: ANY_PORT });
+  await using restored = await connect(`127.0.0.1:${members[0]!.running!.clientPorts[0]}`);
+  const queue = restored.queue('reports');
+  const [message] = await queue.receive({ waitSeconds: 20 });
+  await queue.send('other');
+  assert.deepEqual([message?.data, await queue.receive()], ['new', []]);
+  await message!.fail('no');
+  await assert.rejects(queue.result('a'), /failed in attempt 1/);
+  const ticks = async () => (await restored.queue('ticks').counts()).ready;
+  const count = await ticks();
+  await until(async () => (await ticks()) > count);
+});
