@@ -25,18 +25,25 @@ export const queues: Capability<SqsSettings> = {
     }),
     ...commandsOf(() => import('./commands/queue-messages.ts'), {
       'queue send': ['queueSend', 'send a message'],
+      'queue set-recurring': ['queueSetRecurring', 'let the cluster send a job at each due time'],
       'queue receive': ['queueReceive', 'receive messages'],
       'queue ack': ['queueAck', 'delete a received message'],
       'queue peek': ['queuePeek', 'show messages without receiving them'],
     }),
     ...commandsOf(() => import('./commands/queue-jobs.ts'), {
       'queue job': ['queueJob', 'show a job with its errors and its result'],
+      'queue jobs': ['queueJobs', 'list the jobs in one state'],
       'queue failed': ['queueFailed', 'list the dead letters of a queue, with their errors'],
       'queue retry': ['queueRetry', 'run a job now, or all failed ones again'],
       'queue remove': ['queueRemove', 'remove a job, or all failed ones'],
+      'queue recurring': ['queueRecurring', 'list the recurring jobs, with their next due times'],
+      'queue remove-recurring': ['queueRemoveRecurring', 'end a recurring job'],
       'queue pause': ['queuePause', 'hand out no messages'],
       'queue resume': ['queueResume', 'end a pause'],
-      'queue limit': ['queueLimit', 'limit how fast all workers together receive'],
+      'queue limit': ['queueLimit', 'limit how fast all workers together receive, or how many jobs run'],
+    }),
+    ...commandsOf(() => import('./commands/queue-events.ts'), {
+      'queue events': ['queueEvents', 'follow what happens to the jobs of a queue'],
     }),
     ...commandsOf(() => import('./commands/topic.ts'), {
       'topic create': ['topicCreate', 'create a topic'],

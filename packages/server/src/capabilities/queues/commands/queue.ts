@@ -156,9 +156,10 @@ function removal(verb: 'purge' | 'delete', action: string): ClientCommand {
   });
 }
 
-function notesOf({ Failed, IsPaused, RateLimit }: DescribedQueue): string {
+function notesOf({ Failed, IsPaused, RateLimit, Concurrency }: DescribedQueue): string {
   const limit = RateLimit && `at most ${RateLimit.Count} in ${RateLimit.PeriodMs / 1000}s`;
-  return [Failed > 0 && `${Failed} failed`, IsPaused && 'paused', limit].filter(Boolean).join(', ');
+  const running = Concurrency && `at most ${Concurrency} running`;
+  return [Failed > 0 && `${Failed} failed`, IsPaused && 'paused', limit, running].filter(Boolean).join(', ');
 }
 
 function attributesOf({ words, flags }: CommandContext<typeof DEAD_LETTER_FLAGS>): Record<string, string> {
