@@ -28,6 +28,7 @@ export interface ShownQueue {
   readonly DeadLetterQueue?: string | undefined;
   readonly IsPaused: boolean;
   readonly RateLimit?: { readonly Count: number; readonly PeriodMs: number } | undefined;
+  readonly Concurrency?: number | undefined;
 }
 
 export interface ShownMessage {
@@ -55,6 +56,23 @@ export interface ShownJob {
   readonly Progress?: string | undefined;
   readonly Result?: string | undefined;
   readonly Failures: readonly { readonly Attempt: number; readonly AtMs: number; readonly Error: string }[];
+  readonly Rules?: ShownRules | undefined;
+}
+
+interface ShownRules {
+  readonly Attempts?: number | undefined;
+  readonly TimeoutSeconds?: number | undefined;
+  readonly BackoffSeconds?: readonly number[] | undefined;
+}
+
+/** As the action ListRecurringJobs gives it. */
+export interface ShownRecurringJob {
+  readonly Id: string;
+  readonly Body: string;
+  readonly Pattern?: string | undefined;
+  readonly TimeZone?: string | undefined;
+  readonly EverySeconds?: number | undefined;
+  readonly DueMs: number;
 }
 
 /** As the action DescribeTopics gives it. */

@@ -18,6 +18,7 @@ import type {
   ShownMessage,
   ShownPage,
   ShownQueue,
+  ShownRecurringJob,
   ShownSchedule,
   ShownSnapshot,
   ShownTopic,
@@ -64,6 +65,10 @@ export interface DashboardCalls extends UndoCalls {
   messages(request: { queue: string }): readonly ShownMessage[];
   /** `from`: the `next` of the previous page, or empty. */
   failedJobs(request: { queue: string; from: string }): ShownPage<ShownJob>;
+  /** These three need cluster version 14. */
+  jobs(request: { queue: string; state: ShownJob['State']; from: string }): ShownPage<ShownJob>;
+  recurringJobs(request: { queue: string; from: string }): ShownPage<ShownRecurringJob>;
+  removeRecurringJob(request: JobName): Nothing;
   job(request: JobName): { readonly job: ShownJob | undefined };
   retryJob(request: JobName): Nothing;
   removeJob(request: JobName): Nothing;

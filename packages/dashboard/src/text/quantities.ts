@@ -40,6 +40,12 @@ export const durationText = orUnknown((seconds) => {
   return hours < 48 ? `${hours} h` : `${countText(Math.floor(hours / 24))} days`;
 });
 
+/** For a setting, which `durationText` would round. */
+export const periodText = orUnknown((seconds) => {
+  if (seconds === 0 || seconds % 60 !== 0) return `${countText(seconds)} s`;
+  return seconds % 3600 === 0 ? `${countText(seconds / 3600)} h` : `${countText(seconds / 60)} min`;
+});
+
 /** For nouns whose plural ends in s. */
 export function counted(count: number, noun: string): string {
   return `${countText(count)} ${noun}${count === 1 ? '' : 's'}`;

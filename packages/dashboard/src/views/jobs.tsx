@@ -7,7 +7,7 @@ import { ActionButton } from '../parts/action-button.tsx';
 import { Badge, Card, Empty, Facts, Loaded } from '../parts/blocks.tsx';
 import { type PageColumn, Table } from '../parts/table.tsx';
 import { dateText, TextBlock } from '../parts/values.tsx';
-import { countText } from '../text/quantities.ts';
+import { countText, periodText } from '../text/quantities.ts';
 
 const STATE_TONES = {
   delayed: 'plain',
@@ -118,7 +118,13 @@ function BulkActions({ queue }: { readonly queue: string }) {
   );
 }
 
-function JobActions({ queue, job: { Id: id, State } }: { readonly queue: string; readonly job: ShownJob }) {
+export function JobActions({
+  queue,
+  job: { Id: id, State },
+}: {
+  readonly queue: string;
+  readonly job: ShownJob;
+}) {
   const retry = () => call('retryJob', { queue, id });
   return (
     <>
@@ -162,7 +168,7 @@ export function JobCard({ queue, id, mayEdit }: JobName & { readonly mayEdit: bo
   );
 }
 
-function JobStory({ State, Attempts, SentMs, Body, Progress, Result, Failures }: ShownJob) {
+function JobStory({ State, Attempts, SentMs, Body, Progress, Result, Failures, Rules }: ShownJob) {
   const errors = Failures.toReversed().map((one) => [
     `Error of attempt ${one.Attempt}, ${dateText(one.AtMs)}`,
     one.Error,
@@ -174,6 +180,9 @@ function JobStory({ State, Attempts, SentMs, Body, Progress, Result, Failures }:
           State: <Badge tone={STATE_TONES[State]}>{State}</Badge>,
           Attempts: countText(Attempts),
           Sent: dateText(SentMs),
+          ...(Rules?.Attempts && { 'Attempts allowed': countText(Rules.Attempts) }),
+          ...(Rules?.BackoffSeconds && { Backoff: Rules.BackoffSeconds.map(periodText).join(', ') }),
+          ...(Rules?.TimeoutSeconds && { Timeout: periodText(Rules.TimeoutSeconds) }),
         }}
       />
       {[...Object.entries({ Body, Progress, Result }), ...errors].map(

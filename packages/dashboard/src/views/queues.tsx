@@ -1,4 +1,4 @@
-/** Queues with their counts, or one queue with its dead letters and its first messages. */
+/** Queues with their counts, or one queue with its dead letters and its jobs. */
 import type { ShownMessage, ShownQueue } from '../api/application.ts';
 import { linkTo } from '../page/address.ts';
 import { useAnswer } from '../page/live-answer.ts';
@@ -10,8 +10,11 @@ import { Filter, FilteredList, filterOf } from '../parts/filter.tsx';
 import { type PageColumn, Table } from '../parts/table.tsx';
 import { dateText } from '../parts/values.tsx';
 import { counted, countText, durationText, millisecondsText, UNKNOWN } from '../text/quantities.ts';
+import { JobLists } from './job-lists.tsx';
 import { DeadLetters, JobCard, JobFinder, JobSummary } from './jobs.tsx';
 
+/** A cluster of an earlier version cannot list jobs by state, so the page shows its first messages. */
+const JOB_LISTS_VERSION = 14;
 const TONES = { ready: 'good', inFlight: 'accent', delayed: 'plain' } as const;
 
 const COUNT_COLUMNS: readonly PageColumn<ShownQueue>[] = [
@@ -44,11 +47,17 @@ const QUEUE_COLUMNS: readonly PageColumn<ShownQueue>[] = [
   ...COUNT_COLUMNS,
 ];
 
-export function Queues({ query, visit: { mayEdit } }: ViewProps) {
+export function Queues({ query, overview, visit: { mayEdit } }: ViewProps) {
   const queue = query.get('queue');
   const id = query.get('job');
   if (queue === null) return <QueueList filter={filterOf(query)} />;
   const from = query.get('from') ?? '';
+  const lists =
+    (overview?.clusterVersion ?? 0) < JOB_LISTS_VERSION ? (
+      <Messages key={`messages ${queue}`} queue={queue} />
+    ) : (
+      <JobLists queue={queue} query={query} mayEdit={mayEdit} />
+    );
   return (
     <>
       <Heading title={`Queue ${queue}`} about="Looking at a message does not receive it.">
@@ -58,7 +67,7 @@ export function Queues({ query, visit: { mayEdit } }: ViewProps) {
       {id === null ? (
         <>
           <DeadLetters key={`dead ${queue} ${from}`} queue={queue} from={from} mayEdit={mayEdit} />
-          <Messages key={`messages ${queue}`} queue={queue} />
+          {overview && lists}
         </>
       ) : (
         <JobCard key={`job ${queue} ${id}`} queue={queue} id={id} mayEdit={mayEdit} />
@@ -95,7 +104,7 @@ export function QueueLink({ name }: { readonly name: string }) {
   );
 }
 
-function QueueBadges({ Failed, DeadLetters: held, IsPaused, RateLimit }: ShownQueue) {
+function QueueBadges({ Failed, DeadLetters: held, IsPaused, RateLimit, Concurrency }: ShownQueue) {
   return (
     <>
       {Failed > 0 && <Badge tone="bad">{counted(Failed, 'dead letter')}</Badge>}
@@ -106,6 +115,7 @@ function QueueBadges({ Failed, DeadLetters: held, IsPaused, RateLimit }: ShownQu
           at most {countText(RateLimit.Count)} in {millisecondsText(RateLimit.PeriodMs)}
         </Badge>
       )}
+      {Concurrency && <Badge>at most {countText(Concurrency)} running</Badge>}
     </>
   );
 }

@@ -77,12 +77,55 @@ describe('the dashboard of an application', { skip: target.name === 'etcd' }, ()
     assert.equal(await mail.job('order-2'), undefined);
     await pressAndConfirm('Pause');
     await pressAndConfirm('Retry all');
-    await row(/^ready.*order-4/).waitFor();
+    await page.locator('.card', { hasText: /^Jobs/ }).getByText('order-4').waitFor();
     await press('Resume');
     await page.getByLabel('Id of a job').fill('order-4');
     await press('Find');
     await see('"sent": true');
     await shoot('job');
+  });
+
+  test('jobs show by state and in pages, with their rules, and a recurring job is deleted', async () => {
+    const bills = shown.synod.queue('bills', { concurrency: 2, rateLimit: { count: 100 } });
+    const numbers = Array.from({ length: 51 }, (_, at) => 100 + at);
+    await bills.sendMany(numbers.map((data) => ({ data, id: `bill-${data}` })));
+    await bills.send('<b>late', {
+      id: 'late',
+      delayMs: 3_600_000,
+      attempts: 3,
+      backoffSeconds: [90, 300],
+      timeoutSeconds: 7_200,
+    });
+    for (const number of numbers)
+      await bills.setRecurring(`<i>${number}`, '<b>monthly', { pattern: '0 3 1 1 *' });
+    await open('queues?queue=bills');
+    await see('at most 2 running');
+    await row('bill-149').waitFor();
+    await shoot('jobs');
+    await page.getByRole('link', { name: 'Next page' }).click();
+    await row('bill-150').waitFor();
+    await press('recurring');
+    await row('<i>149').waitFor();
+    await page.getByRole('link', { name: 'Next page' }).click();
+    await row(/0 3 1 1 \* UTC<i>150"<b>monthly/).waitFor();
+    await shoot('recurring');
+    await pressAndConfirm('Delete');
+    await see('No recurring jobs on this page');
+    await press('delayed');
+    await row('<b>late').getByRole('link').click();
+    await see(/Attempts allowed3Backoff90 s, 5 minTimeout2 h/);
+    await shoot('rules');
+  });
+
+  test('a cluster of version 13 shows the first messages of a queue', async () => {
+    await shown.synod.queue('older').send('hello');
+    await using older = await browser.newPage();
+    await older.route('**/overview', async (route) =>
+      route.fulfill({ json: { ...(await (await route.fetch()).json()), clusterVersion: 13 } }),
+    );
+    await older.goto(`${shown.urlOf(0)}/#/queues?queue=older`);
+    await older.locator('tr', { hasText: /^ready.*hello/ }).waitFor();
+    await older.unrouteAll({ behavior: 'ignoreErrors' });
   });
 
   test('a schedule below a prefix runs now, and the overview tells of failed and forsaken ones', async () => {

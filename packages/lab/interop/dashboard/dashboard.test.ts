@@ -268,7 +268,7 @@ describe('the dashboard', { skip: target.name === 'etcd' }, () => {
     await link('Queues').click();
     await seeRow(/^mail mail-dead3000/);
     await link('mail').click();
-    await seeRow(/^ready.*\{"order":3,"text":"<b>Thanks/);
+    await seeRow(/\{"order":3,"text":"<b>Thanks/);
     await link('Groups').click();
     await see(/^queues-\d/);
   });

@@ -22,6 +22,7 @@ export async function seedWork(member: GuardedMember) {
     revision: 0,
     ifExists: 'replace',
     queue: '',
+    state: 'waiting',
     id: '',
     bucket: '',
     key: '',
@@ -46,8 +47,12 @@ export async function seedWork(member: GuardedMember) {
         await until(async () => (await ask<{ Jobs: [] }>('ListFailedJobs')).Jobs.length > 0);
         if (call === 'resumeQueue') await ask('RegulateQueue', { IsPaused: 'true' });
         fields = { ...fields, queue, id: Messages[0]!.MessageId };
+        if (call === 'jobs') await ask('SendMessage', { MessageBody: SECRET });
+        if (/recurring/i.test(call))
+          await ask('SetRecurringJob', { Id: fields.id, MessageBody: SECRET, EverySeconds: 86_400 });
         state = async () => [
           await ask('ListFailedJobs'),
+          await ask('ListRecurringJobs'),
           (await ask<{ Queues: { IsPaused: boolean }[] }>('DescribeQueues', { QueueNamePrefix: queue }))
             .Queues[0]?.IsPaused,
         ];

@@ -3,6 +3,7 @@
 import type {
   AnsweredJob,
   AnsweredMessage,
+  AnsweredRecurringJob,
   AnsweredStory,
   DescribedQueue,
 } from '@synod/client/queue-messages.ts';
@@ -21,6 +22,11 @@ import { firstRows, shortened } from '../../host/page-calls/shown-values.ts';
 /** A dead-letter queue that many queues share has pages without a job of this one. A call reads on through so many. */
 const EMPTY_PAGES_MAX = 20;
 
+interface JobPage<Job = AnsweredJob> {
+  readonly Jobs: readonly Job[];
+  readonly NextToken?: string;
+}
+
 export function dashboardPart(host: Host): DashboardPart {
   const ask = actionsOf(host.calls, 'queues');
   const askQueue: OwnAction = (call, action, input) =>
@@ -36,6 +42,21 @@ export function dashboardPart(host: Host): DashboardPart {
       firstRows((await describe(call, '')).flatMap(troublesOfQueue), TROUBLES_MAX),
     messages: (call) => peekAtQueue(call, askQueue),
     failedJobs: (call) => listDeadLetters(call, askQueue),
+    async jobs(call) {
+      const { Jobs, NextToken } = await askQueue<JobPage>(call, 'ListJobs', {
+        State: call.fields.text('state'),
+        ...pageAskedBy(call),
+      });
+      return { rows: Jobs.map(jobRow), next: NextToken };
+    },
+    async recurringJobs(call) {
+      const { Jobs, NextToken } = await askQueue<JobPage<AnsweredRecurringJob>>(
+        call,
+        'ListRecurringJobs',
+        pageAskedBy(call),
+      );
+      return { rows: Jobs.map((job) => ({ ...job, Body: shortened(job.Body) })), next: NextToken };
+    },
     job: async (call) => ({
       job: (await askQueue<{ Job?: AnsweredJob }>(call, 'GetJob', { Id: call.fields.text('id') })).Job,
     }),
@@ -68,6 +89,7 @@ function queueEdits(host: Host, ask: OwnAction): PageCallTable {
   return {
     retryJob: editJob('a job was retried', onJob('RetryJob')),
     removeJob: editJob('a job was deleted', onJob('RemoveJob')),
+    removeRecurringJob: editJob('a recurring job was deleted', onJob('RemoveRecurringJob')),
     retryFailedJobs: editQueue('dead letters were retried', onPage('RetryFailedJobs')),
     removeFailedJobs: editQueue('dead letters were deleted', onPage('RemoveFailedJobs')),
     pauseQueue: editQueue('a queue was paused', regulate('true')),
@@ -124,20 +146,23 @@ async function peekAtQueue(call: PageCall, ask: OwnAction): Promise<ShownMessage
 async function listDeadLetters(call: PageCall, ask: OwnAction): Promise<ShownPage<ShownJob>> {
   let next = call.fields.text('from') || undefined;
   for (let pages = 1; ; pages++) {
-    const { Jobs, NextToken } = await ask<{ Jobs: AnsweredJob[]; NextToken?: string }>(
-      call,
-      'ListFailedJobs',
-      { NextToken: next },
-    );
+    const { Jobs, NextToken } = await ask<JobPage>(call, 'ListFailedJobs', { NextToken: next });
     next = NextToken;
     if (Jobs.length > 0 || next === undefined || pages === EMPTY_PAGES_MAX)
-      return {
-        rows: Jobs.map((job) => ({
-          ...job,
-          Body: shortened(job.Body ?? ''),
-          Failures: job.Failures.slice(-1),
-        })),
-        next,
-      };
+      return { rows: Jobs.map(jobRow), next };
   }
+}
+
+function pageAskedBy({ fields }: PageCall): object {
+  return { MaxResults: ROWS_MAX, NextToken: fields.text('from') || undefined };
+}
+
+/** Without the long texts, which the job's own page has. */
+function jobRow({ Body, Result, Progress, Failures, ...job }: AnsweredJob): ShownJob {
+  return {
+    ...job,
+    Body: Body && shortened(Body),
+    Result: Result && shortened(Result),
+    Failures: Failures.slice(-1),
+  };
 }
