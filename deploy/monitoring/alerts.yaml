@@ -96,6 +96,13 @@ groups:
         annotations:
           summary: "Events of buckets do not reach their queue or topic."
           description: Create the queue or topic again, or make room in it. Run `synod health`.
+      - alert: SynodQueueMessagesExpireSoon
+        expr: max by (job, queue) (synod_queue_retention_used_ratio{job=~".*synod.*"}) > 0.75
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The queue {{ $labels.queue }} will soon delete a message that no worker has finished.
+          description: Start its workers, or resume it. To gain time, raise its MessageRetentionPeriod. Run `synod health`.
       - alert: SynodLeaderChangesOften
         expr: increase(etcd_server_leader_changes_seen_total{job=~".*synod.*"}[1h]) > 3
         for: 10m

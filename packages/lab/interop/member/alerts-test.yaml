@@ -62,3 +62,17 @@ tests:
             exp_annotations:
               summary: m1 refuses requests or connections.
               description: Run `synod top`. It shows who loads the cluster.
+  - interval: 1m
+    input_series:
+      - { series: 'synod_queue_retention_used_ratio{job="synod",instance="m1",queue="mail"}', values: 0.75x10 0.76x10 }
+      - { series: 'synod_queue_retention_used_ratio{job="synod",instance="m2",queue="mail"}', values: 0.75x10 0.76x10 }
+      - { series: 'synod_queue_retention_used_ratio{job="synod",instance="m1",queue="idle"}', values: 0x20 }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: SynodQueueMessagesExpireSoon, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: SynodQueueMessagesExpireSoon
+        exp_alerts:
+          - exp_labels: { job: synod, queue: mail, severity: warning }
+            exp_annotations:
+              summary: The queue mail will soon delete a message that no worker has finished.
+              description: Start its workers, or resume it. To gain time, raise its MessageRetentionPeriod. Run `synod health`.
