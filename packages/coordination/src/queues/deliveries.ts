@@ -342,7 +342,7 @@ export class Deliveries {
     if (typeof message === 'string') return message;
     if (message.status !== 'inFlight') return 'done';
     // U9: a new timeout would make a message that backs off count as held.
-    if (!isHeld(message) && part.held >= part.gate.runningMax) return 'stale';
+    if (receipt.hiddenMs > 0 && !isHeld(message) && part.held >= part.gate.runningMax) return 'stale';
     const heldMs = message.takenMs === 0 ? 0 : this.store.clock.nowMs - message.takenMs;
     // Clients count in whole seconds.
     if (heldMs - (heldMs % 1000) + receipt.hiddenMs > HIDDEN_MS_MAX) return 'tooLong';
@@ -363,7 +363,9 @@ export class Deliveries {
   private move(part: QueuePart, { number, to }: MessageMove): boolean {
     const message = part.shelf.get(number);
     if (message?.status !== 'ready' || !this.reaches(to)) return false;
-    this.forward(part, message, to, NO_HISTORY);
+    // U11: it would get a further attempt there.
+    if (message.hasSuccessor) part.giveWay(message);
+    else this.forward(part, message, to, NO_HISTORY);
     return true;
   }
 
