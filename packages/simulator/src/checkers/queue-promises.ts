@@ -63,14 +63,18 @@ export class QueuePromises {
     this.acknowledged.add(name);
   }
 
-  /** A member has applied a command. `names`: those of the messages that it took. */
-  applied(index: number, command: QueueCommand, result: QueueResult, names: readonly string[]): void {
-    const text = JSON.stringify([result, names]);
+  /** A member has applied an entry. @returns whether it is the first */
+  agree(index: number, outcome: object): boolean {
+    const text = JSON.stringify(outcome);
     const first = this.resultAt.get(index);
     require(first === undefined || first === text, 'U6', () =>
       `entry ${index} gave ${first}, and at another member ${text}`);
-    if (first !== undefined) return;
     this.resultAt.set(index, text);
+    return first === undefined;
+  }
+
+  /** @param names those of the messages that the command took */
+  applied(command: QueueCommand, result: QueueResult, names: readonly string[]): void {
     if (command.kind === 'send' && result.kind === 'queueSent') this.sent(command);
     if (command.kind === 'take' && result.kind === 'queueTaken') this.taken(command, result.messages, names);
     if (command.kind === 'settle' && result.kind === 'queueReceipts') this.settled(command, result.outcomes);

@@ -3,6 +3,7 @@
 import type { QueueCommand } from '@synod/coordination/queues/queue-commands.ts';
 import type { Queues } from '@synod/coordination/queues/queues.ts';
 import type { Mutant } from '../members/mutant.ts';
+import { QUEUE } from '../workload/queue-clients.ts';
 
 export interface QueueMutant extends Mutant {
   /** Changes the state of each member when it is opened. */
@@ -24,7 +25,9 @@ export const QUEUE_MUTANTS: readonly QueueMutant[] = [
     of: 'U1',
     what: 'giving a message back deletes it',
     misread: (command) =>
-      command.kind === 'giveBack' ? { ...command, kind: 'settle', demand: 'held' } : command,
+      command.kind === 'giveBack' && command.queue === QUEUE.standard
+        ? { ...command, kind: 'settle', demand: 'held' }
+        : command,
   },
   {
     name: 'group-not-held',

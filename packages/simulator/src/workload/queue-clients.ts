@@ -2,6 +2,7 @@
 import { latin1Encode } from '@synod/consensus';
 import type { StateModule } from '@synod/coordination';
 import type { QueueCommand, QueueResult, Receipt } from '@synod/coordination/queues/queue-commands.ts';
+import type { QueueStore } from '@synod/coordination/queues/queue-store.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import type { Publish, PublishResult } from '@synod/coordination/topics/topic-commands.ts';
 import { topicsModule } from '@synod/coordination/topics/topics-module.ts';
@@ -15,7 +16,7 @@ type AnyModule = StateModule<QueueCommand | Publish, QueueResult | PublishResult
 export const QUEUE = { standard: 1, ordered: 2, dead: 3 } as const;
 /** A world has one group. Letters to this one come back to it through the couriers. */
 const OTHER_GROUP = 7;
-const RETENTION_MS = 14 * 24 * 60 * 60 * 1000;
+export const SETTINGS = { version: 1, isOrdered: false, retentionMs: 14 * 24 * 60 * 60 * 1000, delayMs: 0 };
 const PATIENCE_MS = 600;
 const HIDDEN_MS_MAX = 2_000;
 const MISHAP_CHANCE = 0.15;
@@ -49,13 +50,12 @@ export class QueueClients {
   }
 
   configure(queue: number, isOrdered: boolean, done: () => void): void {
-    const settings = { version: 1, isOrdered, retentionMs: RETENTION_MS, delayMs: 0 };
-    this.insist({ module: 'queues', kind: 'configure', queue, settings }, done);
+    this.insist({ module: 'queues', kind: 'configure', queue, settings: { ...SETTINGS, isOrdered } }, done);
   }
 
   /** A deposed leader still measures time from the last tick that it saw. Faults alone rarely get such a tick into the log. */
   private tickAsFormerLeader(): void {
-    const clock = this.member().life?.machine.state(queuesModule).store.clock;
+    const clock = this.someCopy()?.clock;
     if (clock === undefined) return;
     const { ticks: follows, stamp: seen } = clock;
     const elapsedMs = this.parts.random.whole(1, HIDDEN_MS_MAX);
@@ -87,7 +87,7 @@ export class QueueClients {
 
   private receive(queue: number): void {
     const { random } = this.parts;
-    if (!this.member().life?.machine.state(queuesModule).store.parts.get(queue)?.available) return;
+    if (!this.someCopy()?.parts.get(queue)?.available) return;
     const to = { queue: QUEUE.dead, group: random.chance(0.5) ? OTHER_GROUP : undefined };
     const take: QueueCommand = {
       module: 'queues',
@@ -127,8 +127,7 @@ export class QueueClients {
 
   /** Reads any member's outbox, however far it lags. */
   carryLetters(group: number, bytesMax: number): void {
-    const letters =
-      this.member().life?.machine.state(queuesModule).store.outbox.lettersTo(group, bytesMax) ?? [];
+    const letters = this.someCopy()?.outbox.lettersTo(group, bytesMax) ?? [];
     if (letters.length === 0) return;
     this.insist({ module: 'queues', kind: 'adopt', fromGroup: group, letters }, () =>
       this.insist({
@@ -188,13 +187,17 @@ export class QueueClients {
     });
   }
 
+  someCopy(): QueueStore | undefined {
+    return this.member().life?.machine.state(queuesModule).store;
+  }
+
   /** Many members of a world may have been removed by the end, so the queues are drained at the leader. */
   private member(): SimulatedMember {
     const { random, members, leader } = this.parts;
     return (this.phase === 'draining' ? leader() : undefined) ?? random.pick(members);
   }
 
-  private hasMishap(): boolean {
+  hasMishap(): boolean {
     return this.phase === 'busy' && this.parts.random.chance(MISHAP_CHANCE);
   }
 }

@@ -1,20 +1,24 @@
-/** A world with senders, workers and publishers under faults. Afterwards every message that was acknowledged must be there. */
+/** A world with senders, workers, publishers and recurring jobs under faults. Afterwards every message that was acknowledged must be there. */
 
 import { latin1Decode } from '@synod/consensus';
 import type { StateModule } from '@synod/coordination';
 import { assertQueueInvariants } from '@synod/coordination/queues/invariants.ts';
+import type { QueuePart } from '@synod/coordination/queues/queue-part.ts';
 import { queuesModule } from '@synod/coordination/queues/queues-module.ts';
 import { topicsModule } from '@synod/coordination/topics/topics-module.ts';
+import { JobPromises } from '../checkers/job-promises.ts';
 import { QueuePromises } from '../checkers/queue-promises.ts';
 import { TopicPromises } from '../checkers/topic-promises.ts';
 import { FAULT_KINDS } from '../faults/fault.ts';
 import { CLOCK_DRIFT_MAX } from '../faults/swarm.ts';
 import { require } from '../model/rule-broken.ts';
+import { JOB_MUTANTS } from '../mutants/job-mutants.ts';
 import { QUEUE_MUTANTS, type QueueMutant } from '../mutants/queue-mutants.ts';
 import { TOPIC_MUTANTS, type TopicMutant } from '../mutants/topic-mutants.ts';
 import { SeededRandom } from '../random/seeded-random.ts';
 import { World, type WorldOptions } from '../run/world.ts';
 import type { Scenario, WorldKind } from '../run/world-kind.ts';
+import { JOB_QUEUE, JobClients } from '../workload/job-clients.ts';
 import { QUEUE, QueueClients } from '../workload/queue-clients.ts';
 import { SUBSCRIBERS, SUBSCRIBERS_GROUP, TopicClients } from '../workload/topic-clients.ts';
 
@@ -23,7 +27,7 @@ const DRAIN_SECONDS_MAX = 120;
 const ENTRIES_AN_AUDIT = 16;
 
 export const queuesWorld: WorldKind = {
-  mutants: [...QUEUE_MUTANTS, ...TOPIC_MUTANTS],
+  mutants: [...QUEUE_MUTANTS, ...TOPIC_MUTANTS, ...JOB_MUTANTS],
   faults: FAULT_KINDS,
   open,
 };
@@ -34,6 +38,7 @@ function open(options: WorldOptions): Scenario {
     world.members.reduce((sum, { clock }) => sum + clock.jumpedMs, world.queue.nowMs * (1 + CLOCK_DRIFT_MAX));
   const promises = new QueuePromises({ fastestMs, orderedQueue: QUEUE.ordered });
   const ofTopics = new TopicPromises(fastestMs);
+  const ofJobs = new JobPromises(fastestMs);
   // The promises judge the results, so the reference has nothing to compute.
   const createReference = () => ({ apply: () => ({ kind: 'queueDone' }) });
   const world: World = new World({
@@ -41,7 +46,7 @@ function open(options: WorldOptions): Scenario {
     errands: false,
     clients: 0,
     modules: [
-      { module: watchedModule(promises, mutant), createReference },
+      { module: watchedModule(promises, ofJobs, mutant), createReference },
       { module: watchedTopics(ofTopics, mutant), createReference },
     ],
   });
@@ -52,13 +57,34 @@ function open(options: WorldOptions): Scenario {
     random: new SeededRandom(seed, 'queue clients'),
     promises,
   });
-  const tally = () => ({ ...promises.tally, ...ofTopics.tally, operations: promises.tally.done });
+  const tally = () => ({
+    ...promises.tally,
+    ...ofTopics.tally,
+    ...ofJobs.tally,
+    operations: promises.tally.done,
+  });
   const runAll = (): void => {
     new TopicClients(clients, new SeededRandom(seed, 'topic clients'), ofTopics).start();
+    const random = new SeededRandom(seed, 'job clients');
+    const jobs = new JobClients({ clients, events: world.queue, random, promises: ofJobs });
+    jobs.start();
     run(world, clients, promises);
+    drainJobs(world, ofJobs, jobs.dateMs);
     ofTopics.judge(heldBySubscribers(world));
   };
   return { world, run: runAll, tally };
+}
+
+function drainJobs(world: World, promises: JobPromises, dateMs: number): void {
+  for (let second = 0; second < DRAIN_SECONDS_MAX && promises.unkept(dateMs); second++) world.advance(1_000);
+  const unkept = promises.unkept(dateMs);
+  if (unkept !== undefined) require(false, unkept.rule, () => unkept.detail);
+}
+
+/** The names of the messages after this number, in a queue from which nobody receives. */
+function namesIn(part: QueuePart | undefined, after = 0): string[] {
+  const count = (part?.facts.lastNumber ?? 0) - after;
+  return Array.from({ length: count }, (_, at) => latin1Decode(part!.shelf.content(after + 1 + at)!));
 }
 
 /** Waits until the outbox is empty. */
@@ -67,11 +93,7 @@ function heldBySubscribers(world: World): Map<number, string[]> {
     world.advance(1_000);
     const store = world.leader()?.life?.machine.state(queuesModule).store;
     if (store === undefined || store.outbox.targets.includes(SUBSCRIBERS_GROUP)) continue;
-    const namesIn = (queue: number): string[] => {
-      const shelf = store.parts.get(queue)?.shelf;
-      return Array.from(shelf?.from(0) ?? [], ({ number }) => latin1Decode(shelf!.content(number)!));
-    };
-    return new Map(SUBSCRIBERS.map(({ queue }) => [queue, namesIn(queue)]));
+    return new Map(SUBSCRIBERS.map(({ queue }) => [queue, namesIn(store.parts.get(queue))]));
   }
   require(false, 'TP1', () => 'letters stay in the outbox');
 }
@@ -105,21 +127,28 @@ function run(world: World, clients: QueueClients, promises: QueuePromises): void
     `acknowledged and never finished: ${promises.open.join(', ')}`);
 }
 
-function watchedModule(promises: QueuePromises, mutant: QueueMutant | undefined): StateModule {
+function watchedModule(
+  promises: QueuePromises,
+  ofJobs: JobPromises,
+  mutant: QueueMutant | undefined,
+): StateModule {
   const openWatched: typeof queuesModule.open = (host) => {
     const queues = queuesModule.open(host);
     mutant?.inState?.(queues);
     const apply = queues.apply.bind(queues);
     queues.apply = (entry, command) => {
+      const isOfJobs = command.kind === 'recur' || ('queue' in command && command.queue >= JOB_QUEUE.worked);
+      const target = queues.store.parts.get(command.kind === 'recur' ? JOB_QUEUE.recurring : JOB_QUEUE.dead);
+      const lastNumber = target?.facts.lastNumber;
       const result = apply(entry, mutant?.misread?.(command, queues) ?? command);
       const shelf = command.kind === 'take' ? queues.store.parts.get(command.queue)?.shelf : undefined;
-      const taken = result.kind === 'queueTaken' ? result.messages : [];
-      promises.applied(
-        entry.index,
-        command,
-        result,
-        taken.map(({ number }) => latin1Decode(shelf!.content(number)!)),
-      );
+      const messages = result.kind === 'queueTaken' ? result.messages : [];
+      const taken = messages.map(({ number }) => latin1Decode(shelf!.content(number)!));
+      const arrived = namesIn(target, lastNumber);
+      if (promises.agree(entry.index, { result, taken, arrived })) {
+        if (isOfJobs) ofJobs.applied(command, result, { taken, arrived });
+        else promises.applied(command, result, taken);
+      }
       if (entry.index % ENTRIES_AN_AUDIT === 0) assertQueueInvariants(queues.store);
       return result;
     };

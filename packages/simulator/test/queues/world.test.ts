@@ -1,9 +1,9 @@
-/** Queues and topics under faults, and their planted bugs (docs/internals/spec/queues.md). */
+/** Queues, jobs and topics under faults, and their planted bugs (docs/internals/spec/queues.md). */
 import { testWorld } from '../world-tests.ts';
 
 testWorld({
   name: 'queues',
-  rules: 'U1 to U6 and TP1 to TP4',
+  rules: 'U1 to U6, U9 to U13 and TP1 to TP4',
   cases: [
     'deadLetters',
     'givenBack',
@@ -13,13 +13,30 @@ testWorld({
     'copies',
     'republished',
     'repeatedEvents',
+    'takesToLimit',
+    'lateRepeats',
+    'runs',
+    'voidRuns',
+    'mergedRuns',
+    'setAgain',
+    'replacedWaiting',
+    'replacedRunning',
+    'postponed',
+    'ownLimits',
+    'followedEnds',
   ],
   shortSeeds: [1, 2],
   longSeeds: 12,
   knownSeeds: {
     'outbox-forgets-a-message': 2,
-    'give-back-deletes': 9,
-    'repeated-publish-counts': 2,
+    'dead-letter-adopted-twice': 2,
+    'timeout-from-earlier-tick': 3,
+    'every-receipt-deletes': 2,
     'receive-attempts-forgotten': 2,
+    'take-ignores-limit': 2,
+    'repeated-take-ignores-limit': 7,
+    'hide-ignores-limit': 7,
+    'first-replacement-stays': 2,
+    'postponed-attempt-counts': 5,
   },
 });
