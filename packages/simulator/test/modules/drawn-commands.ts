@@ -478,16 +478,16 @@ const queues = {
   }),
   removeRecurring: (d) => ({ queue: queue(d), id: d.name() }),
   recur: (d) => ({
-    runs: d.some(
-      () => ({
-        queue: queue(d),
-        id: d.name(),
-        stamp: d.recent(),
-        job: newJob(d),
+    runs: d.some(() => {
+      const named = { queue: queue(d), id: d.name() };
+      const stamp = d.maybe(d.recurring.get(named.queue, named.id)?.stamp, 0.8) ?? d.recent();
+      return {
+        ...named,
+        stamp,
+        job: { ...newJob(d), id: d.of(d.name(), '') },
         nextMs: d.maybe(d.nowMs, 0.8),
-      }),
-      12,
-    ),
+      };
+    }, 12),
   }),
   regulate: (d) => ({
     ...configure(d),
@@ -729,7 +729,7 @@ export const MIXES = {
   undo: mix('undo undo tree tree.write tree.write tree.multi tree.import keyspace.put'),
   setup: mix('setup setup auth'),
   queueDirectory: mix('queueDirectory'),
-  queues: mix('queues queues.send queues.sendJob queues.take queues.tick'),
+  queues: mix('queues queues queues.send queues.sendJob queues.sendJobs queues.take queues.take queues.tick'),
   topicDirectory: mix('topicDirectory'),
   topics: mix('topics topics queues queues.configure queues.take'),
   files: mix('files files files files files.put files.putPart files.copy files.createBucket files.boot'),

@@ -98,11 +98,13 @@ export class ModuleRun {
   drawCommand() {
     const { draw } = this;
     const { machine } = this.steady;
-    const { ticks, stamp } = machine.state(queuesModule).store.clock;
+    const { clock, recurring } = machine.state(queuesModule).store;
+    const { ticks, stamp } = clock;
     const latestVersion = ALL_MODULES.version;
     Object.assign(draw, {
       ticks,
       stamp,
+      recurring,
       latestVersion,
       index: this.log.length,
       authRevision: machine.auth.revision,
@@ -171,6 +173,7 @@ export class ModuleRun {
 export function isRefusal(result): boolean {
   const { kind, outcome, outcomes, succeeded } = result;
   if (/^(observersChanged|rolesAssigned|placementChanged)$/.test(kind)) return !result.isDone;
+  if (kind === 'queueMoved') return result.count === 0;
   if (/^failure$|Refused$|Gone$|Void$|Busy$|OutOfRange$/.test(kind) || (kind === 'batch' && !succeeded))
     return true;
   const isBad = (one): boolean => (typeof one === 'string' ? one !== 'done' : one?.kind === 'refused');
