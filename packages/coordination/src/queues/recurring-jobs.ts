@@ -14,8 +14,11 @@ import { FACTS_TABLE, NEW_JOB, pairKey, rowKey, rowsOf, SECTION, secondOf } from
 
 /** What the leader knows, and the state does not. */
 export interface Calendar {
-  /** The first due time after a moment that is not before `dueMs`. Undefined: there is none. */
-  nextAfter(recurring: Recurrence, afterMs: number): number | undefined;
+  /**
+   * The first due time after a moment that is not before `dueMs`. Undefined: there is none. `unreadable`: this member does not know the
+   * time zone. The job then stays due, and holds up no other.
+   */
+  nextAfter(recurring: Recurrence, afterMs: number): number | undefined | 'unreadable';
   /** The job for its due time. */
   jobOf(recurring: Recurrence, queue: number): NewJob;
 }
@@ -71,6 +74,7 @@ export class RecurringJobs {
       const { queue, id } = DUE_ROW.decode(value);
       const recurring = present(this.get(queue, id), 'a due time has its recurring job');
       const nextMs = calendar.nextAfter(recurring, Math.max(recurring.dueMs, dateMs - CATCH_UP_MS));
+      if (nextMs === 'unreadable') continue;
       yield { queue, id, stamp: recurring.stamp, job: calendar.jobOf(recurring, queue), nextMs };
     }
   }

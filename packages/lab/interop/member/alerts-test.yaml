@@ -64,8 +64,14 @@ tests:
               description: Run `synod top`. It shows who loads the cluster.
   - interval: 1m
     input_series:
-      - { series: 'synod_queue_retention_used_ratio{job="synod",instance="m1",queue="mail"}', values: 0.75x10 0.76x10 }
-      - { series: 'synod_queue_retention_used_ratio{job="synod",instance="m2",queue="mail"}', values: 0.75x10 0.76x10 }
+      - {
+          series: 'synod_queue_retention_used_ratio{job="synod",instance="m1",queue="mail"}',
+          values: 0.75x10 0.76x10,
+        }
+      - {
+          series: 'synod_queue_retention_used_ratio{job="synod",instance="m2",queue="mail"}',
+          values: 0.75x10 0.76x10,
+        }
       - { series: 'synod_queue_retention_used_ratio{job="synod",instance="m1",queue="idle"}', values: 0x20 }
     alert_rule_test:
       - { eval_time: 10m, alertname: SynodQueueMessagesExpireSoon, exp_alerts: [] }

@@ -200,6 +200,14 @@ test('mistakes are refused', async () => {
     await assert.rejects(call, InvalidError);
 });
 
+test('U11 a queue that was moved to the keys replaces no job', async () => {
+  await synod.queue('moved').counts();
+  await assert.rejects(
+    synod.queue('moved', { withKeys: true }).send(1, { id: 'a', replace: true }),
+    /Use a new name/,
+  );
+});
+
 test('a recurring job is postponed and followed, under a limit of running jobs', async () => {
   const queue = synod.queue('recurring', { concurrency: 1 });
   const events = await queue.events();

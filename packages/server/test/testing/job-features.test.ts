@@ -333,6 +333,16 @@ test('after a long outage, one job stands for the old due times', async (context
   assert.deepEqual([(await queue.counts()).ready, Math.round((+nextAt - +cluster.now) / 60_000)], [1, 30]);
 });
 
+test('a recurring job whose time zone the leader does not know holds up no other', async (context) => {
+  const { cluster, synod } = await application(context, { members: 1 });
+  const queue = synod.queue('reports');
+  await queue.setRecurring('a', 1, { pattern: '* * * * * *', timeZone: 'Pacific/Fiji' });
+  await queue.setRecurring('b', 1, { everySeconds: 2 });
+  context.mock.method(Intl, 'DateTimeFormat', () => assert.fail('an unknown time zone'));
+  await cluster.pass(6_000);
+  assert.deepEqual(new Set((await idsOf(queue, 'waiting')).map((id) => id[0])), new Set('b'));
+});
+
 test('sendMany keeps the order, counts duplicates, and says how far it came', async (context) => {
   const { cluster, synod } = await application(context);
   const queue = synod.queue('bulk.fifo');

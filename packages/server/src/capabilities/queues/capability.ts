@@ -13,6 +13,7 @@ export const queues: Capability<SqsSettings> = {
   clientCertificates: { sqs: 'unusual' },
   configure: configureQueues,
   inWorker: 'too',
+  // A new name must not begin like an older one, because scripts may abbreviate: `queue rec` is `queue receive`.
   commands: {
     ...commandsOf(() => import('./commands/queue.ts'), {
       'queue create': ['queueCreate', 'create a queue'],
@@ -32,12 +33,12 @@ export const queues: Capability<SqsSettings> = {
     }),
     ...commandsOf(() => import('./commands/queue-jobs.ts'), {
       'queue job': ['queueJob', 'show a job with its errors and its result'],
-      'queue jobs': ['queueJobs', 'list the jobs in one state'],
+      'queue show-jobs': ['queueJobs', 'list the jobs in one state'],
       'queue failed': ['queueFailed', 'list the dead letters of a queue, with their errors'],
       'queue retry': ['queueRetry', 'run a job now, or all failed ones again'],
       'queue remove': ['queueRemove', 'remove a job, or all failed ones'],
-      'queue recurring': ['queueRecurring', 'list the recurring jobs, with their next due times'],
-      'queue remove-recurring': ['queueRemoveRecurring', 'end a recurring job'],
+      'queue show-recurring': ['queueRecurring', 'list the recurring jobs, with their next due times'],
+      'queue unset-recurring': ['queueRemoveRecurring', 'end a recurring job'],
       'queue pause': ['queuePause', 'hand out no messages'],
       'queue resume': ['queueResume', 'end a pause'],
       'queue limit': ['queueLimit', 'limit how fast all workers together receive, or how many jobs run'],

@@ -35,15 +35,15 @@ test('a job is sent with rules, replaced, listed and limited, and a duplicate is
   await using app = await connect(endpoint);
   await app.queue('work').sendMany(Array.from({ length: 150 }, (_, data) => ({ data })));
   await said('receive work');
-  assert.match(await said('jobs work --state running'), /^ID.*\na +1 +\S+Z +new\n$/);
-  assert.equal(JSON.parse(await said('jobs work --state waiting --limit 120 -w json')).Jobs.length, 120);
+  assert.match(await said('show-jobs work --state running'), /^ID.*\na +1 +\S+Z +new\n$/);
+  assert.equal(JSON.parse(await said('show-jobs work --state waiting --limit 120 -w json')).Jobs.length, 120);
   await said('limit work 100');
   await said('limit work 2 --running');
   assert.match(await said('list work'), /at most 100 in 1s, at most 2 running\n/);
   await said('limit work 0 --running');
   assert.match(await said('list work'), /at most 100 in 1s\n/);
   for (const line of [
-    'jobs work',
+    'show-jobs work',
     'send work 1 --replace',
     'limit work 1 --running --per 1m',
     'set-recurring work a 1',
@@ -57,11 +57,11 @@ test('recurring jobs are set, listed and removed', async (context) => {
   await synod('queue set-recurring work a --every 1h', 'first');
   await synod('queue set-recurring work b second --pattern=0\t3\t1\t1\t* --time-zone Asia/Tokyo');
   assert.match(
-    (await synod('queue recurring work')).stdout,
+    (await synod('queue show-recurring work')).stdout,
     /\na +every 3600s +\S+Z +first\nb +0 3 1 1 \* Asia\/Tokyo +\d+-12-31T18:00:00.000Z +second\n$/,
   );
-  assert.equal((await synod('queue remove-recurring work a')).code, 0);
-  assert.match((await synod('queue remove-recurring work a')).stderr, /no recurring job a/);
+  assert.equal((await synod('queue unset-recurring work a')).code, 0);
+  assert.match((await synod('queue unset-recurring work a')).stderr, /no recurring job a/);
 });
 
 test('before an upgrade is finished, --id still sends, and a new option fails', async (context) => {

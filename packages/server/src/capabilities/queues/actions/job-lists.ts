@@ -16,11 +16,12 @@ const SLICES_MAX = 100;
 export async function listJobs(call: ActionCall): Promise<object> {
   const { input, client } = call;
   const { broker } = call.member;
+  const name = permittedName(call, 'read');
   const asked = input.requiredText('State');
   const state = JOB_STATES.find((known) => known === asked);
   if (state === undefined) throw invalidValue('State', asked, `Must be one of ${JOB_STATES.join(', ')}`);
   if (state === 'failed') return await listFailedJobs(call);
-  const queue = await broker.current(permittedName(call, 'read'));
+  const queue = await broker.current(name);
   await broker.demandJobRules('A list of jobs');
   const count = input.whole('MaxResults', RESULTS_A_LIST) ?? JOBS_A_LIST_DEFAULT;
   const token = input.text('NextToken') ?? '0:';

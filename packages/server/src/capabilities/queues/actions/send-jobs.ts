@@ -139,7 +139,7 @@ function demandDeadLetterQueue(call: ActionCall, name: string): void {
   if (call.member.broker.named(name) === undefined)
     throw new SqsError(
       'QueueDoesNotExist',
-      `A job with attempts of its own needs the dead-letter queue ${name}. Create it.`,
+      `A job with attempts of its own needs the dead-letter queue ${name}. Run \`synod queue create ${name} MessageRetentionPeriod=1209600\`.`,
     );
 }
 
@@ -158,6 +158,13 @@ function readEntry(
         'Replace',
         true,
         'A FIFO queue replaces no job, because that would change its order',
+      );
+    // Its jobs run in another group than the one that takes their sends.
+    if (inletsOf(queue.definition).length > 0)
+      throw invalidValue(
+        'Replace',
+        true,
+        'The queue got `withKeys` after its creation. Use a new name, and give `withKeys` wherever it is used',
       );
     demand(call, queue.name, 'readwrite', 'Replacing a job removes the earlier one.');
   }

@@ -178,7 +178,7 @@ export class QueueUpkeep {
     if (nextDueMs < this.broker.time.nowMs() - CATCH_UP_MS)
       yield warning(
         `Recurring jobs in ${nameOfGroup(number)} were due at ${new Date(nextDueMs).toISOString()}, and are not sent yet.`,
-        'If the group is full, make room in it. Otherwise give them longer periods, or spread their due times.',
+        'If the group is full, make room in it. If their time zone is new, upgrade Node here. Otherwise spread their due times.',
       );
   }
 

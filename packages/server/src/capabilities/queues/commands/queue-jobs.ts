@@ -1,4 +1,4 @@
-/** `synod queue job|jobs|failed|recurring|retry|remove|remove-recurring|pause|resume|limit`. */
+/** `synod queue job|show-jobs|failed|show-recurring|retry|remove|unset-recurring|pause|resume|limit`. */
 
 import { type AnsweredJob, type AnsweredRecurringJob, JOB_STATES } from '@synod/client/queue-messages.ts';
 import {
@@ -56,8 +56,8 @@ export const queueJobs = clientCommand({
     'Only jobs with an id are kept as done or expired. With -w json, shows whole bodies and all errors.',
   flags: { state: textFlag(JOB_STATES.join(', '), { choices: JOB_STATES }), ...LIST_FLAGS },
   examples: [
-    'synod queue jobs mail --state running',
-    'synod queue jobs mail --state done --limit 1000 -w json',
+    'synod queue show-jobs mail --state running',
+    'synod queue show-jobs mail --state done --limit 1000 -w json',
   ],
   async run(context) {
     const State = JOB_STATES.find((state) => state === context.flags.state);
@@ -95,7 +95,7 @@ export const queueRecurring = clientCommand({
   usage: '[options] <name>',
   description: 'The first ones in the order of their ids.',
   flags: LIST_FLAGS,
-  examples: ['synod queue recurring mail'],
+  examples: ['synod queue show-recurring mail'],
   async run(context) {
     const Jobs = await firstJobs<AnsweredRecurringJob>(context, 'ListRecurringJobs');
     const rows = Jobs.map(({ Id, Pattern, TimeZone, EverySeconds, DueMs, Body }) => [
@@ -112,7 +112,7 @@ export const queueRemoveRecurring = clientCommand({
   usage: '<name> <id>',
   description: 'The jobs that it has sent stay.',
   flags: {},
-  examples: ['synod queue remove-recurring mail digest'],
+  examples: ['synod queue unset-recurring mail digest'],
   async run(context) {
     const QueueUrl = firstWord(context, `${NAME} and the id of a recurring job`, { min: 2, max: 2 });
     const [, Id] = context.words;
@@ -120,7 +120,7 @@ export const queueRemoveRecurring = clientCommand({
     if (output.Count === 0)
       throw new CommandFailure(
         EXIT_FAILED,
-        `the queue ${QueueUrl} has no recurring job ${Id}; \`synod queue recurring\` shows ids`,
+        `the queue ${QueueUrl} has no recurring job ${Id}; \`synod queue show-recurring\` shows ids`,
       );
     return report(context, output, [`Recurring job ${Id} removed`]);
   },

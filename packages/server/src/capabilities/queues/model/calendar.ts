@@ -31,7 +31,13 @@ export function nextDueMs(
 
 export function calendarAt(sentMs: number): Calendar {
   return {
-    nextAfter: ({ schedule, dueMs }, afterMs) => nextDueMs(JSON.parse(schedule), afterMs, dueMs),
+    nextAfter({ schedule, dueMs }, afterMs) {
+      try {
+        return nextDueMs(JSON.parse(schedule), afterMs, dueMs);
+      } catch {
+        return 'unreadable';
+      }
+    },
     jobOf({ job, dueMs }, queue) {
       const id = `${job.id}@${new Date(dueMs).toISOString()}`;
       const fields = decodeContent(job.message.content);
