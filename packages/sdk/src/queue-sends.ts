@@ -74,7 +74,7 @@ const JOB_FIELDS: OptionNames<JobToSend<unknown>> = { data: true, ...ONE_TIME_OP
 const KEEP_SECONDS_MAX = 366 * 86_400;
 const BACKOFFS_MAX = 32;
 /** Characters of a batch, unless a single job has more. Each may take six bytes in the request. */
-const BATCH_LENGTH_MAX = 200_000;
+const BATCH_LENGTH_MAX = 100_000;
 /** How long a job of a slow source waits for others. */
 const GATHER_MS = 20;
 
@@ -117,15 +117,15 @@ function rulesOf({ attempts, backoffSeconds, timeoutSeconds }: JobOptions) {
   return { Attempts: attempts, TimeoutSeconds: timeoutSeconds, BackoffSeconds: backoffs };
 }
 
-/** One call of `sendMany()`. It fills a batch while the one before is under way, so the jobs keep their order. */
+/** One call of `sendMany()`. It sends one batch at a time, so the jobs keep their order. */
 export class BulkSend {
   private readonly calls: QueueCalls;
   private readonly options: Cancellable;
   private readonly counts = { sent: 0, duplicates: 0 };
-  private batch: object[] = [];
+  private readonly batch: object[] = [];
   private length = 0;
   private gathering: Timer | undefined;
-  /** The latest batch that has left. Rejects if it or an earlier one has failed. */
+  /** The latest flush. Rejects if it or an earlier one has failed. */
   private sending: Promise<void> = Promise.resolve();
 
   constructor(calls: QueueCalls, options: Cancellable) {
@@ -136,7 +136,7 @@ export class BulkSend {
   async run(jobs: Iterable<JobToSend<unknown>> | AsyncIterable<JobToSend<unknown>>): Promise<SentCounts> {
     try {
       // The jobs before a wrong one are stored too, so that the caller can go on from there.
-      await this.read(jobs).finally(() => this.flush().then(() => this.sending));
+      await this.read(jobs).finally(() => this.flush());
       return this.counts;
     } catch (error) {
       this.options.signal?.throwIfAborted();
@@ -161,22 +161,18 @@ export class BulkSend {
     }
   }
 
-  /** Waits for the batch under way, and sends what has gathered by then. */
-  private async flush(): Promise<void> {
-    for (let awaited: unknown; awaited !== this.sending; await awaited) awaited = this.sending;
-    this.calls.requests.clock.clear(this.gathering);
-    this.gathering = undefined;
-    if (this.batch.length === 0) return;
-    this.sending = this.send(this.batch);
-    // The next flush throws the error.
-    this.sending.catch(() => undefined);
-    this.batch = [];
-    this.length = 0;
-  }
-
-  private async send(Entries: readonly object[]): Promise<void> {
-    const { Jobs } = await this.calls.write<{ Jobs: SentJob[] }>('SendJobs', { Entries }, this.options);
-    for (const { IsDuplicate } of Jobs) this.counts[IsDuplicate ? 'duplicates' : 'sent']++;
+  /** Sends what has gathered when the batch under way is stored. */
+  private flush(): Promise<void> {
+    this.sending = this.sending.then(async () => {
+      this.calls.requests.clock.clear(this.gathering);
+      this.gathering = undefined;
+      this.length = 0;
+      const Entries = this.batch.splice(0);
+      if (Entries.length === 0) return;
+      const { Jobs } = await this.calls.write<{ Jobs: SentJob[] }>('SendJobs', { Entries }, this.options);
+      for (const { IsDuplicate } of Jobs) this.counts[IsDuplicate ? 'duplicates' : 'sent']++;
+    });
+    return this.sending;
   }
 }
 

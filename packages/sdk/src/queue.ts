@@ -129,7 +129,7 @@ export class Queue<Payload> {
   }
 
   /**
-   * Sends any number of jobs in their order, such as `[{ data, id }]`, and holds only a few thousand at a time. It is not atomic:
+   * Sends any number of jobs in their order, such as `[{ data, id }]`, and holds only a batch or two at a time. It is not atomic:
    * SendManyError says how many are stored.
    */
   async sendMany(

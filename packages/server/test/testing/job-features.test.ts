@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { InvalidError, JobFailedError, type JobState, type Queue, SendManyError } from '@synod/sdk';
+import { Cron } from 'croner';
 import { simulateCluster } from '../../src/testing/simulated-cluster.ts';
 
 const QUIET = { onError() {} };
@@ -338,7 +339,7 @@ test('a recurring job whose time zone the leader does not know holds up no other
   const queue = synod.queue('reports');
   await queue.setRecurring('a', 1, { pattern: '* * * * * *', timeZone: 'Pacific/Fiji' });
   await queue.setRecurring('b', 1, { everySeconds: 2 });
-  context.mock.method(Intl, 'DateTimeFormat', () => assert.fail('an unknown time zone'));
+  context.mock.method(Cron.prototype, 'nextRun', () => assert.fail('an unknown time zone'));
   await cluster.pass(6_000);
   assert.deepEqual(new Set((await idsOf(queue, 'waiting')).map((id) => id[0])), new Set('b'));
 });

@@ -377,6 +377,7 @@ test('an access key has the rights of its user, and ends with that user', async 
     'SendMessage',
     'SendMessageBatch',
     'SendJob',
+    'SendJobs',
   ]);
   await synod('--user root:pw role grant-permission write write //queue/early');
   await using sender = await connect({ endpoints: endpoint, user: { name: 'write', password: 'pw' } });
