@@ -44,7 +44,7 @@ export interface EtcdClientOptions extends MemberConnectionOptions {
 export interface EtcdCallOptions {
   /** No deadline instead of the command's timeout. Streams never have one by default. */
   readonly isPatient?: boolean;
-  /** How long the member may wait by design. It extends the command's timeout, but not the time for connecting. */
+  /** How long the member may wait by design. It extends the command's timeout, but not the time for connecting. Below 0, it shortens both. */
   readonly waitMs?: number | undefined;
   /** The deadline of a whole stream. */
   readonly timeoutMs?: number | undefined;

@@ -24,7 +24,7 @@ export interface ConnectOptions extends Cancellable {
     /** The certificate's key. */
     readonly key?: string;
   };
-  /** Time limit for a call, and for finding a member. 5,000 by default. */
+  /** Time limit for a call, and for finding a member. 5,000 by default. Waiting behind calls that get answers does not count. */
   readonly timeoutMs?: number;
   /**
    * Keeps this application apart from others, as in `shop/`. It begins every key, also those of locks, elections and schedules.

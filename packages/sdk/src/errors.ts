@@ -201,10 +201,10 @@ export class DoNotRetryError extends Error {
   override readonly name = 'DoNotRetryError';
 }
 
-/** `queue.sendMany()` rejects with it, with the code of its cause. */
+/** `queue.sendMany()` rejects with it, with the code of its cause. An error of the source has the code INVALID. */
 export class SendManyError extends SynodError {
   override readonly name = 'SendManyError';
-  /** So many jobs from the start of the list are stored, or were duplicates. With OUTCOME_UNKNOWN, up to 1,000 more may be. */
+  /** So many jobs from the start of the list are stored, or were duplicates. With OUTCOME_UNKNOWN, or several `parts`, up to 1,000 more may be. */
   readonly stored: number;
 
   /** @internal */
@@ -213,7 +213,7 @@ export class SendManyError extends SynodError {
     super(
       cause instanceof SynodError ? cause.code : 'INVALID',
       `sendMany() has stopped after ${stored} jobs: ${why}`,
-      'Go on with the jobs after those. Jobs with an `id` are safe to send again.',
+      'Mend the cause, and go on with the jobs after those. Jobs with an `id` are safe to send again.',
       { cause },
     );
     this.stored = stored;

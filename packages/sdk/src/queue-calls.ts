@@ -12,7 +12,14 @@ import {
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { checkChoice, checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
 import { type Cancellable, orAborted } from './cancellation.ts';
-import { InvalidError, mayPass, OutcomeUnknownError, TimeoutError, UnreachableError } from './errors.ts';
+import {
+  AccessDeniedError,
+  InvalidError,
+  mayPass,
+  OutcomeUnknownError,
+  TimeoutError,
+  UnreachableError,
+} from './errors.ts';
 import { QueueBursts } from './queue-bursts.ts';
 import { type Requests, wasSent } from './requests.ts';
 
@@ -59,6 +66,8 @@ const CONCURRENCY_MAX = 120_000;
 const RETENTION_SECONDS_MAX = 1_209_600;
 /** The first queue of a group waits for an election. */
 const FOUNDING_MS = 10_000;
+/** These are not paced: the message's time runs, and there are no more of them than messages were received. */
+const OF_HELD_MESSAGE = /^((Change|Delete|Fail|Finish|Postpone)Message|ReportProgress)/;
 const PLAIN_SENDS = ['SendMessage', 'SendJob'];
 /** A longer message or result gains little from a burst. */
 const BURST_TEXT_LENGTH_MAX = 2_048;
@@ -78,7 +87,7 @@ export class QueueCalls {
   readonly name: string;
   readonly options: QueueOptions;
   private creating: Promise<void> | undefined;
-  /** Whether `creating` includes the dead-letter queue, for jobs with attempts of their own. */
+  /** Whether a job with attempts of its own was sent. */
   private needsDeadLetters = false;
   /** False after a cluster of an earlier version has refused that action. */
   private hasSendJobs = true;
@@ -103,6 +112,11 @@ export class QueueCalls {
     checkWhole('attempts', options.attempts, 1, ATTEMPTS_MAX);
     if (options.concurrency !== false) checkWhole('concurrency', options.concurrency, 1, CONCURRENCY_MAX);
     checkWhole('parts', options.parts, 1, 16);
+    if (options.concurrency && (options.parts ?? 1) > 1)
+      throw new InvalidError(
+        '`concurrency` is given with several `parts`',
+        'Only a queue of one part can have that limit.',
+      );
     if (options.rateLimit !== undefined && options.rateLimit !== false) {
       checkOptions('`rateLimit`', options.rateLimit, { count: true, perSeconds: true });
       checkWhole('rateLimit.count', options.rateLimit.count ?? 0, 1, RATE_LIMIT_MAX.count);
@@ -119,26 +133,18 @@ export class QueueCalls {
     this.options = options;
   }
 
-  /** Creates the queue again if it was deleted. */
-  async call<Output>(action: string, input: object, options: CallOptions = {}): Promise<Output> {
-    await this.created(options);
-    try {
-      return await this.callOnce(action, input, options);
-    } catch (error) {
-      if (!isRefusal(error, 'QueueDoesNotExist')) throw error;
-      this.creating = undefined;
-      await this.created(options);
-      return await this.callOnce(action, input, options);
-    }
+  /** Creates the queue, or the dead-letter queue that a job needs, again if it was deleted. */
+  call<Output>(action: string, input: object, options: CallOptions = {}): Promise<Output> {
+    return this.whenCreated(() => this.callOrCreate(action, input, options), options);
   }
 
   /** As `call`, for a call that changes something. `close()` waits for it. */
   write<Output>(action: string, input: object, { signal }: Cancellable): Promise<Output> {
     const send = (): Promise<Output> =>
-      this.call<Output>(action, input, { signal }).catch((error: unknown) => {
+      this.callOrCreate<Output>(action, input, { signal }).catch((error: unknown) => {
         throw errorOfWrite(error);
       });
-    return this.requests.underWay(this.created({ signal }).then(send));
+    return this.requests.underWay(this.whenCreated(send, { signal }));
   }
 
   /** Waits at a member for up to WAIT_SECONDS_MAX. Undefined: the cluster did not answer, and it is time to ask again. */
@@ -158,20 +164,19 @@ export class QueueCalls {
     }
   }
 
-  created({ signal }: Cancellable): Promise<void> {
-    this.creating ??= this.create().catch((error: unknown) => this.failCreation(error));
-    return orAborted(this.creating, signal);
+  /** Work begins in the order of these calls, with a signal or without. */
+  whenCreated<Result>(work: () => Result | Promise<Result>, { signal }: Cancellable): Promise<Result> {
+    return orAborted(this.created().then(work), signal);
   }
 
-  /** From now on, calls also wait for the dead-letter queue. All do, so that they keep their order. */
+  /** Creates the dead-letter queue for jobs with attempts of their own. All later calls wait for that, so that they keep their order. */
   needDeadLetterQueue(): void {
     if (this.needsDeadLetters) return;
     this.needsDeadLetters = true;
-    this.creating = this.creating
-      ?.then(() => this.ensureDeadLetterQueue())
-      .catch((error) => this.failCreation(error));
-    // A batch may leave later, and its call then meets the error.
-    this.creating?.catch(() => undefined);
+    // If that fails, the member refuses the jobs that need the queue, and they try again.
+    this.creating = this.created().then(() => this.ensureDeadLetterQueue().catch(() => undefined));
+    // The calls that wait for it get the error.
+    this.creating.catch(() => undefined);
   }
 
   /** Does not create the queue. */
@@ -185,6 +190,39 @@ export class QueueCalls {
       ) as Promise<Output>;
     bursts?.flush();
     return this.callAlone(action, input, options);
+  }
+
+  private created(): Promise<void> {
+    this.creating ??= this.create().catch((error: unknown) => {
+      this.creating = undefined;
+      if (failureOf(error)?.status.code !== STATUS.unimplemented) throw error;
+      throw new InvalidError(
+        'This server has no queues',
+        'Connect to a current Synod, or use an embedded member.',
+        { cause: error },
+      );
+    });
+    return this.creating;
+  }
+
+  private async callOrCreate<Output>(action: string, input: object, options: CallOptions): Promise<Output> {
+    try {
+      return await this.callOnce(action, input, options);
+    } catch (error) {
+      if (!isRefusal(error, 'QueueDoesNotExist')) throw error;
+      const { message } = failureOf(error) as CallFailure;
+      if (message.includes('dead-letter queue'))
+        await this.ensureDeadLetterQueue().catch((cause: unknown) => {
+          throw cause instanceof AccessDeniedError
+            ? new InvalidError(message, 'This user may not create it.', { cause })
+            : cause;
+        });
+      else {
+        this.creating = undefined;
+        await this.created();
+      }
+      return await this.callOnce(action, input, options);
+    }
   }
 
   /** One command costs the members a third of a burst. An invalid call has no effect, so its sends may go again by themselves. */
@@ -220,13 +258,19 @@ export class QueueCalls {
   ): Promise<Output> {
     const request = { service: 'queues', action, input: { QueueUrl: this.name, ...input }, invocation };
     try {
-      const turn = isLongPoll ? undefined : this.turnOf(action, input);
+      const turn = isLongPoll || OF_HELD_MESSAGE.test(action) ? undefined : this.turnOf(action, input);
       return await this.requests.callOwn(request, { signal, isBackground }, waitMs, turn);
     } catch (cause) {
-      if (!isRefusal(cause, 'InvalidAction')) throw cause;
-      throw new InvalidError(`The member does not know ${action}`, 'Upgrade all members.', {
-        cause: failureOf(cause),
-      });
+      const failure = failureOf(cause);
+      if (isRefusal(cause, 'InvalidAction'))
+        throw new InvalidError(`The member does not know ${action}`, 'Upgrade all members.', {
+          cause: failure,
+        });
+      if (failure?.message.includes('needs cluster version'))
+        throw new InvalidError(failure.message, '`synod upgrade status` shows what is left to do.', {
+          cause: failure,
+        });
+      throw cause;
     }
   }
 
@@ -241,6 +285,12 @@ export class QueueCalls {
 
   async ensureDeadLetterQueue(): Promise<void> {
     if ((await this.describe({}))?.DeadLetterQueue === undefined) await this.createDeadLetterQueue();
+  }
+
+  /** Without its dead-letter queue, a queue has no limit of attempts. */
+  async restoreDeadLetterQueue(): Promise<void> {
+    const name = (await this.describe({}))?.DeadLetterQueue ?? defaultDeadLetterQueue(this.name);
+    await this.createQueue(name, { MessageRetentionPeriod: RETENTION_SECONDS_MAX });
   }
 
   /** Undefined: it was deleted just now. */
@@ -283,18 +333,6 @@ export class QueueCalls {
     }
     if (rateLimit !== undefined) await this.limitRate(rateLimit || { count: 0 });
     if (concurrency !== undefined) await this.limitRunning(concurrency || 0);
-    if (this.needsDeadLetters) await this.ensureDeadLetterQueue();
-  }
-
-  private failCreation(error: unknown): never {
-    this.creating = undefined;
-    this.needsDeadLetters = false;
-    if (failureOf(error)?.status.code !== STATUS.unimplemented) throw error;
-    throw new InvalidError(
-      'This server has no queues',
-      'Connect to a current Synod, or use an embedded member.',
-      { cause: error },
-    );
   }
 
   private async changePlace(): Promise<void> {

@@ -15,6 +15,7 @@ export class MessageHeartbeat {
   private readonly onRemoved: (error: LeaseLostError) => void;
   private readonly beats: Timer;
   private deadline: Timer | undefined;
+  private pausesSinceLoss = 0;
   private beating: Promise<void> | undefined;
 
   constructor(
@@ -30,7 +31,9 @@ export class MessageHeartbeat {
     this.trustFrom(clock.nowMs());
     this.beats = clock.setInterval(
       () => {
-        if (!message.isSettled && !this.lost.signal.aborted) this.beating ??= this.beat();
+        if (message.isSettled) return;
+        if (!this.lost.signal.aborted) this.beating ??= this.beat();
+        else if (++this.pausesSinceLoss > 1 / PAUSE_SHARE) this.beating ??= this.askIfRemoved();
       },
       seconds * 1000 * PAUSE_SHARE,
     );
@@ -52,6 +55,14 @@ export class MessageHeartbeat {
       // After any other error, the next heartbeat may still come in time.
       if (error instanceof LeaseLostError) this.lose(error);
     }
+    this.beating = undefined;
+  }
+
+  /** For a handler that ignores its signal. A whole timeout has passed since the loss, so the message may go back. */
+  private async askIfRemoved(): Promise<void> {
+    await this.message
+      .extend(0)
+      .catch((error: unknown) => error instanceof LeaseLostError && this.lose(error));
     this.beating = undefined;
   }
 

@@ -59,6 +59,8 @@ export class QueueMessage<Payload> {
   readonly rules: JobRulesInput | undefined;
   /** @internal Whether it was acknowledged or given back, or a call for that is under way. */
   isSettled = false;
+  /** @internal */
+  isPostponed = false;
   readonly #calls: QueueCalls;
   readonly #handle: string;
   #parsed: { readonly data: Payload } | undefined;
@@ -126,6 +128,7 @@ export class QueueMessage<Payload> {
         `Give a number of seconds from 0 to ${BACKOFF_SECONDS_MAX}.`,
       );
     await this.settle(this.call('PostponeMessage', { DelayMs: Math.ceil(seconds * 1000) }));
+    this.isPostponed = true;
   }
 
   /** Ends the attempt, and keeps the error with the message. After the queue's last attempt, it is a dead letter. */

@@ -2,8 +2,8 @@
 import { JOBS_A_SEND_MAX, type SentJob, sendInput } from '@synod/client/queue-messages.ts';
 import type { Timer } from '@synod/network/timers/timer-clock.ts';
 import { checkChoice, checkOptions, checkWhole, type OptionNames } from './argument-checks.ts';
-import type { Cancellable } from './cancellation.ts';
-import { InvalidError, SendManyError } from './errors.ts';
+import { atAbort, type Cancellable, orAborted } from './cancellation.ts';
+import { InvalidError, SendManyError, TooLargeError } from './errors.ts';
 import { ATTEMPTS_MAX, messageBody, type QueueCalls, VISIBILITY_SECONDS_MAX } from './queue-calls.ts';
 import { checkJobId } from './queue-job.ts';
 import { BACKOFF_SECONDS_MAX } from './queue-message.ts';
@@ -20,7 +20,7 @@ export interface JobOptions {
   readonly attributes?: Readonly<Record<string, string>>;
   /** After this many attempts the job becomes a dead letter. Default: the queue's. */
   readonly attempts?: number;
-  /** The delay after each failed attempt. The last one of a list repeats. Default: the worker's. */
+  /** The delay after each failed attempt. In whole seconds. The last one of a list repeats. Default: the worker's. */
   readonly backoffSeconds?: number | readonly number[];
   /** An attempt fails after this time, of up to 12 hours. Default: the worker's. */
   readonly timeoutSeconds?: number;
@@ -121,6 +121,8 @@ function rulesOf({ attempts, backoffSeconds, timeoutSeconds }: JobOptions) {
 export class BulkSend {
   private readonly calls: QueueCalls;
   private readonly options: Cancellable;
+  /** Fires at the caller's signal, and when a batch fails. The source may be silent then. */
+  private readonly stopped = new AbortController();
   private readonly counts = { sent: 0, duplicates: 0 };
   private readonly batch: object[] = [];
   private length = 0;
@@ -134,19 +136,24 @@ export class BulkSend {
   }
 
   async run(jobs: Iterable<JobToSend<unknown>> | AsyncIterable<JobToSend<unknown>>): Promise<SentCounts> {
+    const { signal } = this.options;
+    const forget = atAbort([signal], () => this.stopped.abort());
     try {
       // The jobs before a wrong one are stored too, so that the caller can go on from there.
-      await this.read(jobs).finally(() => this.flush());
+      await orAborted(this.read(jobs), this.stopped.signal).finally(() => this.flush());
       return this.counts;
     } catch (error) {
-      this.options.signal?.throwIfAborted();
+      signal?.throwIfAborted();
       throw new SendManyError(this.counts.sent + this.counts.duplicates, error);
+    } finally {
+      forget();
     }
   }
 
   private async read(jobs: Iterable<JobToSend<unknown>> | AsyncIterable<JobToSend<unknown>>): Promise<void> {
     const { clock } = this.calls.requests;
     for await (const job of jobs) {
+      if (this.stopped.signal.aborted) return;
       if (typeof job !== 'object' || job === null || !('data' in job))
         throw new InvalidError('A job has no `data`', 'Give objects such as { data: { to }, id }.');
       checkOptions('a job of sendMany()', job, JOB_FIELDS);
@@ -156,8 +163,10 @@ export class BulkSend {
         await this.flush();
       this.batch.push(input);
       this.length += length;
-      // The next full batch, or the end, throws the error.
-      this.gathering ??= clock.setTimeout(() => this.flush().catch(() => undefined), GATHER_MS);
+      this.gathering ??= clock.setTimeout(
+        () => this.flush().catch((error) => this.stopped.abort(error)),
+        GATHER_MS,
+      );
     }
   }
 
@@ -167,12 +176,23 @@ export class BulkSend {
       this.calls.requests.clock.clear(this.gathering);
       this.gathering = undefined;
       this.length = 0;
-      const Entries = this.batch.splice(0);
-      if (Entries.length === 0) return;
-      const { Jobs } = await this.calls.write<{ Jobs: SentJob[] }>('SendJobs', { Entries }, this.options);
-      for (const { IsDuplicate } of Jobs) this.counts[IsDuplicate ? 'duplicates' : 'sent']++;
+      if (this.batch.length > 0) await this.send(this.batch.splice(0));
     });
     return this.sending;
+  }
+
+  /** A refused batch has had no effect. Halving it stores all jobs before the wrong one. */
+  private async send(Entries: readonly object[]): Promise<void> {
+    try {
+      const { Jobs } = await this.calls.write<{ Jobs: SentJob[] }>('SendJobs', { Entries }, this.options);
+      for (const { IsDuplicate } of Jobs) this.counts[IsDuplicate ? 'duplicates' : 'sent']++;
+    } catch (error) {
+      if (Entries.length === 1 || !(error instanceof InvalidError || error instanceof TooLargeError))
+        throw error;
+      const half = Math.floor(Entries.length / 2);
+      await this.send(Entries.slice(0, half));
+      await this.send(Entries.slice(half));
+    }
   }
 }
 

@@ -26,7 +26,7 @@ export interface WorkOptions<Payload> extends Cancellable {
   readonly concurrency?: number;
   /** The delay after a failed attempt, which counts from 1. May be days. Default: 1, 2, 4 … seconds, up to 15 minutes. */
   readonly backoffSeconds?: (attempt: number, error: unknown) => number;
-  /** After this time, an attempt fails and its slot is free, also if the handler ignores its signal. 12 hours by default, and at most. */
+  /** After this time, an attempt fails. Its slot is free at most 5 s later, also if the handler ignores its signal. 12 hours by default, and at most. */
   readonly timeoutSeconds?: number;
   /** Called when a handler or a call fails. The worker goes on. Default: emits a process warning. */
   readonly onError?: (error: unknown, message: QueueMessage<Payload> | undefined) => void;
@@ -44,6 +44,7 @@ const DOUBLING_SECONDS_MAX = 900;
 /** A sender that starts later may change the queue's settings. */
 const SETTINGS_AGE_MS_MAX = 10_000;
 const RECEIVE_RETRY_MS = 1_000;
+const CLEAN_UP_MS = 5_000;
 const RECEIVES_AT_ONCE_MAX = 16;
 
 interface QueueSettings {
@@ -51,6 +52,13 @@ interface QueueSettings {
   readonly visibilitySeconds: number;
   /** Undefined: the queue has no dead-letter queue. */
   readonly lastAttempt: number | undefined;
+}
+
+interface AttemptEnd {
+  /** The call that ends the attempt. */
+  readonly settle: () => Promise<void>;
+  /** The handler, if its job was removed or has reached its time limit. */
+  readonly cleanUp?: Promise<unknown> | undefined;
 }
 
 /** A running worker, made by `queue.work()`. */
@@ -170,10 +178,10 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     const abandoned = new AbortController();
     this.running.add(abandoned);
     this.room--;
-    const settle = await this.handle(message, visibilitySeconds, abandoned);
+    const { settle, cleanUp } = await this.handle(message, visibilitySeconds, abandoned);
     // The next receive follows the end of this attempt at once, so that both can share a sync.
-    this.room++;
-    this.wake?.();
+    if (cleanUp === undefined) this.freeSlot();
+    else void this.linger(message, cleanUp, abandoned.signal.reason);
     try {
       if (!message.isSettled) await settle();
     } catch (error) {
@@ -183,12 +191,35 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     this.wake?.();
   }
 
-  /** @returns the call that ends the attempt */
+  /** A handler that obeys its signal keeps its slot while it cleans up, and `stop()` waits for that. */
+  private async linger(
+    message: QueueMessage<Payload>,
+    cleanUp: Promise<unknown>,
+    reason: unknown,
+  ): Promise<void> {
+    const ended = new AbortController();
+    this.running.add(ended);
+    cleanUp
+      .catch(
+        (error: unknown) =>
+          error === reason || Object(error).name === 'AbortError' || this.report(error, message),
+      )
+      .finally(() => ended.abort());
+    await this.calls.requests.clock.pause(CLEAN_UP_MS, ended.signal);
+    this.running.delete(ended);
+    this.freeSlot();
+  }
+
+  private freeSlot(): void {
+    this.room++;
+    this.wake?.();
+  }
+
   private async handle(
     message: QueueMessage<Payload>,
     visibilitySeconds: number,
     abandoned: AbortController,
-  ): Promise<() => Promise<void>> {
+  ): Promise<AttemptEnd> {
     const { clock } = this.calls.requests;
     const heartbeat = new MessageHeartbeat(message, visibilitySeconds, clock, (error) =>
       abandoned.abort(error),
@@ -196,16 +227,21 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     const { signal } = heartbeat.lost;
     const limit = this.limitTime(message, abandoned);
     atAbort([abandoned.signal], () => heartbeat.lost.abort(abandoned.signal.reason));
+    let handled: Promise<unknown> | undefined;
     try {
-      const result = await orAborted(Promise.resolve(this.handler(message, signal)), abandoned.signal);
+      handled = Promise.resolve(this.handler(message, signal));
+      const result = await orAborted(handled, abandoned.signal);
       // A handler that returns after its signal may have left its work undone.
       signal.throwIfAborted();
       if (message.isSettled) this.checkUnkept(message, result);
-      return () => this.finish(message, result);
+      return { settle: () => this.finish(message, result) };
     } catch (error) {
-      if (abandoned.signal.reason instanceof ClosedError) return () => message.release();
+      if (abandoned.signal.reason instanceof ClosedError) return { settle: () => message.release() };
       this.report(error, message);
-      return () => this.fail(message, error);
+      return {
+        settle: () => this.fail(message, error),
+        cleanUp: abandoned.signal.aborted ? handled : undefined,
+      };
     } finally {
       clock.clear(limit);
       await heartbeat.stop();
@@ -243,7 +279,8 @@ export class QueueWorker<Payload> implements AsyncDisposable {
 
   /** A handler may end with `return message.commit(…)`, which means no result. */
   private checkUnkept(message: QueueMessage<Payload>, result: unknown): void {
-    if (!message.isJob || result === undefined || 'succeeded' in Object(result)) return;
+    if (!message.isJob || message.isPostponed || result === undefined || 'succeeded' in Object(result))
+      return;
     const remedy =
       'After `commit()`, keep the result in a key of its transaction. In place of `ack()`, call `finish(result)`.';
     this.report(
@@ -252,10 +289,13 @@ export class QueueWorker<Payload> implements AsyncDisposable {
     );
   }
 
-  private fail(message: QueueMessage<Payload>, error: unknown): Promise<void> {
+  private async fail(message: QueueMessage<Payload>, error: unknown): Promise<void> {
     // By name, because each entry point of the package has its own copy of the class.
     if ((error as Error | undefined)?.name === 'DoNotRetryError') return message.fail(error, { final: true });
-    const isLast = message.attempt === (message.rules?.Attempts ?? this.settings.lastAttempt);
+    const lastAttempt = message.rules?.Attempts ?? this.settings.lastAttempt ?? Number.POSITIVE_INFINITY;
+    if (message.attempt > lastAttempt)
+      await this.calls.restoreDeadLetterQueue().catch((failure) => this.report(failure, message));
+    const isLast = message.attempt === lastAttempt;
     return message.fail(error, { backoffSeconds: isLast ? 0 : this.backoffOf(message, error) });
   }
 

@@ -98,6 +98,7 @@ const RECURRING_OPTIONS: OptionNames<RecurringOptions> = {
   ...JOB_OPTIONS,
   signal: true,
 };
+const EVERY_SECONDS_MAX = 366 * 86_400;
 const PEEK_PAGE_MESSAGES = 100;
 const PAGE_JOBS = { usual: 100, max: 1_000 } as const;
 
@@ -254,6 +255,7 @@ export class Queue<Payload> {
     checkJobId(id);
     checkOptions('setRecurring()', options, RECURRING_OPTIONS);
     const { pattern: Pattern, timeZone: TimeZone, everySeconds: EverySeconds } = options;
+    checkWhole('everySeconds', EverySeconds, 1, EVERY_SECONDS_MAX);
     const input = { ...jobInput(this.calls, data, { ...options, id }), Pattern, TimeZone, EverySeconds };
     await this.calls.write('SetRecurringJob', input, options);
   }
@@ -296,7 +298,7 @@ export class Queue<Payload> {
     return this.changeJob('RetryJob', id, options);
   }
 
-  /** Removes a job in any state, and frees its id. At the next heartbeat, its handler's signal fires and its slot is free. False: there was none. */
+  /** Removes a job in any state, and frees its id. At the next heartbeat, its handler's signal fires, and then its slot is freed. False: there was none. */
   remove(id: string, options: Cancellable = {}): Promise<boolean> {
     return this.changeJob('RemoveJob', id, options);
   }
@@ -323,8 +325,7 @@ export class Queue<Payload> {
 
   /** Whether `pause()` holds. */
   async isPaused(options: Cancellable = {}): Promise<boolean> {
-    await this.calls.created(options);
-    return (await this.calls.describe(options))?.IsPaused === true;
+    return (await this.calls.whenCreated(() => this.calls.describe(options), options))?.IsPaused === true;
   }
 
   /** The exact counts of messages. */

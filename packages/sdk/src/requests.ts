@@ -8,7 +8,7 @@ import { CallFailure } from '@synod/client/call-failure.ts';
 import { type EtcdCallOptions, EtcdClient } from '@synod/client/etcd-client.ts';
 import { OWN_CALL } from '@synod/client/own-calls.ts';
 import type { PartialMessage } from '@synod/client/protobuf/message-type.ts';
-import type { Rpc } from '@synod/client/rpc.ts';
+import { RPC, type Rpc } from '@synod/client/rpc.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import type { TimerClock } from '@synod/network/timers/timer-clock.ts';
 import { CallPacer, type Pace } from './call-pacer.ts';
@@ -50,7 +50,8 @@ export class Requests {
   readonly running = new Set<Stoppable>();
   /** The calls that began since the last `callsEnded`, without those that wait by design. */
   private calls = new CallCount();
-  private readonly pacer: CallPacer;
+  /** Two, because a flood into many queues would leave the few lanes of keys a tiny share. */
+  private readonly pacers: { readonly ofKeys: CallPacer; readonly ofQueues: CallPacer };
   /** Fires when `close()` is called. Nothing begins by itself after that. */
   readonly stopping: AbortSignal;
   private readonly stop = new AbortController();
@@ -63,7 +64,7 @@ export class Requests {
   constructor(client: EtcdClient, owner?: Requests) {
     this.client = client;
     this.prefix = client.options.keyPrefix ?? '';
-    this.pacer = owner?.pacer ?? new CallPacer(client);
+    this.pacers = owner?.pacers ?? { ofKeys: new CallPacer(client), ofQueues: new CallPacer(client) };
     this.stopping = owner?.stopping ?? this.stop.signal;
     this.closed = owner?.closed ?? this.closing.signal;
   }
@@ -134,7 +135,7 @@ export class Requests {
     return JSON.parse(output);
   }
 
-  /** @internal A call that waits by design is not paced by default. @throws SynodError, or the signal's reason */
+  /** @internal @throws SynodError, or the signal's reason */
   call<Request, Response>(
     rpc: Rpc<Request, Response>,
     request: PartialMessage<Request>,
@@ -144,16 +145,22 @@ export class Requests {
       stale,
     }: Cancellable & Pick<EtcdCallOptions, 'isBackground'> & { stale?: boolean } = {},
     waitMs?: number,
-    pace = waitMs ? undefined : paceOf(rpc, request),
+    pace = paceOfKeys(rpc, request),
   ): Promise<Response> {
-    const ask = (): Promise<Response> =>
+    const ask = (usedMs: number): Promise<Response> =>
       this.closed.aborted || signal?.aborted
         ? Promise.reject(signal?.reason ?? new ClosedError())
-        : this.client.call(rpc, request, { signal, waitMs, isBackground, takesStale: stale });
+        : this.client.call(rpc, request, {
+            signal,
+            waitMs: (waitMs ?? 0) - usedMs,
+            isBackground,
+            takesStale: stale,
+          });
     const send = async (): Promise<Response> => {
       signal?.throwIfAborted();
       if (this.closed.aborted) throw new ClosedError();
-      const answer = orAborted(pace === undefined ? ask() : this.pacer.run(pace, ask), signal);
+      const pacer = rpc.path === OWN_CALL.path ? this.pacers.ofQueues : this.pacers.ofKeys;
+      const answer = orAborted(pace === undefined ? ask(0) : pacer.run(pace, ask), signal);
       const forget = waitMs ? undefined : this.calls.begin();
       try {
         return await answer;
@@ -176,8 +183,18 @@ interface WrittenValues {
   readonly success?: readonly { readonly request_put?: WrittenValues }[];
 }
 
+/** Writes share a lane, so that they leave in their order. The calls of leases have none, because their time runs. */
+const LANES = new Map<string, string>([
+  [RPC.range.path, 'read'],
+  [RPC.put.path, 'write'],
+  [RPC.deleteRange.path, 'write'],
+  [RPC.transaction.path, 'write'],
+]);
+
 /** Only the values of a put or a transaction can be large. */
-function paceOf({ path: lane }: Pick<Rpc, 'path'>, request: unknown): Pace {
+function paceOfKeys({ path }: Pick<Rpc, 'path'>, request: unknown): Pace | undefined {
+  const lane = LANES.get(path);
+  if (lane === undefined) return undefined;
   const { value, success = [] } = request as WrittenValues;
   const bytes = success.reduce(
     (sum, { request_put: put }) => sum + (put?.value?.length ?? 0),

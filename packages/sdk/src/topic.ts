@@ -8,7 +8,7 @@ import {
 } from '@synod/client/topic-messages.ts';
 import { checkChoice, checkOptions, checkWhole, type OptionNames, toJson } from './argument-checks.ts';
 import { type Cancellable, orAborted } from './cancellation.ts';
-import { InvalidError, mayPass, OutcomeUnknownError } from './errors.ts';
+import { InvalidError, mayPass, OutcomeUnknownError, TimeoutError } from './errors.ts';
 import type { Queue } from './queue.ts';
 import { isRefusal, messageBody, QueueCalls } from './queue-calls.ts';
 import { type Requests, wasSent } from './requests.ts';
@@ -67,8 +67,9 @@ export class Topic<Payload> {
   readonly name: string;
   private readonly requests: Requests;
   private readonly options: TopicOptions;
-  /** Ends with the first publish, which may create the topic. Later ones would overtake it meanwhile. */
-  private firstEnded: Promise<unknown> | undefined;
+  /** The publishes that wait for the first one. That may create the topic, and they would overtake it meanwhile. */
+  private waiting: ((failure: unknown) => void)[] | undefined;
+  private hasPublished = false;
 
   /** @internal Use `synod.topic()`. */
   constructor(requests: Requests, name: string, options: TopicOptions) {
@@ -93,9 +94,9 @@ export class Topic<Payload> {
     checkWhole('priority', options.priority, 0, 9);
     const input = publishInput(this.name, messageBody(data, this.options), options);
     const publish = () => this.use<{ MessageId: string }>('Publish', input, options);
-    const published = this.firstEnded ? orAborted(this.firstEnded, options.signal).then(publish) : publish();
-    // Its own caller gets the error.
-    this.firstEnded ??= published.catch(() => undefined);
+    const published = this.name.endsWith('.fifo')
+      ? orAborted(this.inOrder(publish), options.signal)
+      : publish();
     return (await this.requests.underWay(published)).MessageId;
   }
 
@@ -107,7 +108,9 @@ export class Topic<Payload> {
     const policy = filter === undefined ? '' : policyOf(filter);
     const calls = this.callsOf(queue);
     // A queue's own object knows the options with which it is created.
-    await (typeof queue === 'string' ? calls.created({ signal }) : queue.counts({ signal }));
+    await (typeof queue === 'string'
+      ? calls.whenCreated(() => undefined, { signal })
+      : queue.counts({ signal }));
     const input = subscribeInput(calls.name, { policy, onAttributes: on === 'attributes', isRaw: true });
     await this.use('Subscribe', input, options);
   }
@@ -133,6 +136,29 @@ export class Topic<Payload> {
   /** Deletes the topic with its subscriptions. The queues stay, and still get what was published. */
   async delete(options: Cancellable = {}): Promise<void> {
     await this.write('DeleteTopic', {}, options);
+  }
+
+  private inOrder<Output>(publish: () => Promise<Output>): Promise<Output> {
+    const { waiting } = this;
+    if (waiting !== undefined)
+      return new Promise((resolve, reject) =>
+        waiting.push((failure) =>
+          mayPass(failure)
+            ? reject(new TimeoutError('The publish before this one was not answered'))
+            : resolve(publish()),
+        ),
+      );
+    if (this.hasPublished) return publish();
+    const later: ((failure: unknown) => void)[] = [];
+    const end = (failure: unknown): void => {
+      this.waiting = undefined;
+      this.hasPublished = failure === undefined;
+      for (const goOn of later) goOn(failure);
+    };
+    this.waiting = later;
+    const first = publish();
+    first.then(() => end(undefined), end);
+    return first;
   }
 
   private callsOf(queue: Queue<Payload> | string): QueueCalls {

@@ -50,6 +50,13 @@ test('without answers, the calls that wait fail as not sent', async () => {
   );
 });
 
+test('many quiet lanes leave a busy one the rest of the window', () => {
+  const { sent, begin } = paced();
+  for (let lane = 0; lane < 200; lane++) begin(`queue ${lane}`, 1);
+  begin('busy', 5_000);
+  assert.equal(sent.length, 1_024);
+});
+
 test('a lane that hangs leaves others their share, and large calls count by their size', async () => {
   const { sent, begin } = paced();
   begin('hangs', 5_000);

@@ -36,14 +36,18 @@ export function isInRange(command: QueueCommand, clock: { readonly nowMs: number
       return isNewJob(command);
     case 'sendJobs':
       return command.jobs.every(({ job }) => isNewJob(job));
-    case 'setRecurring':
-      return isNewJob(command.recurring.job) && command.recurring.dueMs <= ROW_NUMBER_MAX;
+    case 'setRecurring': {
+      const { job, dueMs } = command.recurring;
+      return isNewJob(job) && Math.max(dueMs, job.sentMs) <= ROW_NUMBER_MAX;
+    }
     case 'removeRecurring':
       return command.id.length <= JOB_ID_LENGTH_MAX;
     case 'recur':
       return command.runs.every(
         ({ queue, id, job, nextMs = 0 }) =>
-          Math.max(queue, nextMs) <= ROW_NUMBER_MAX && id.length <= JOB_ID_LENGTH_MAX && isNewJob(job),
+          Math.max(queue, nextMs, job.sentMs) <= ROW_NUMBER_MAX &&
+          id.length <= JOB_ID_LENGTH_MAX &&
+          isNewJob(job),
       );
     case 'postpone':
       return command.delayMs <= AMOUNT_MAX;

@@ -89,7 +89,7 @@ export class Deliveries {
       case 'postpone':
         return outcomeOf(this.postpone(part, command.receipt, command.delayMs));
       case 'follow':
-        this.store.events.follow(command.queue, this.stamp);
+        this.store.events.follow(command.queue, this.stamp, command.roomBytes);
         return { kind: 'queueDone' };
       case 'setRecurring':
         this.store.recurring.set(command.queue, command.recurring, this.stamp);

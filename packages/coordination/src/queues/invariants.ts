@@ -35,6 +35,10 @@ function assertPart(part: QueuePart, clock: QueueClock): void {
       `the count of ${status} messages is right`,
     );
   assert(
+    part.storyCount === messages.filter(({ hasStory }) => hasStory).length,
+    'the count of stories is right',
+  );
+  assert(
     part.awaitsTick === (part.gate.awaitsTick || messages.some(({ awaits }) => awaits !== 0)),
     'a part awaits a tick exactly if its gate or a message does',
   );

@@ -29,6 +29,8 @@ export interface EventLog {
   first: number;
   next: number;
   bytes: number;
+  /** What all logs may take together, as its last `follow` has said. */
+  readonly roomBytes: number;
   /** The stamp of a renewal whose time no tick has told yet. 0: none. */
   awaits: number;
   /** When it ends, in queue time. */
@@ -52,6 +54,7 @@ const LOG_ROW = rowOf(
     first: COUNT,
     next: COUNT,
     bytes: COUNT,
+    roomBytes: COUNT,
     awaits: COUNT,
     endsMs: COUNT,
   }),
@@ -95,9 +98,17 @@ export class JobEvents {
   }
 
   /** Opens the queue's log, or renews it. */
-  follow(queue: number, stamp: number): void {
+  follow(queue: number, stamp: number, roomBytes: number): void {
     const log = this.logs.get(queue) ?? { opened: stamp, first: 0, next: 0, bytes: 0, endsMs: 0 };
-    this.logs.set(queue, { ...log, awaits: stamp });
+    this.logs.set(queue, { ...log, awaits: stamp, roomBytes });
+    this.changed.add(queue);
+  }
+
+  /** The next ticks remove the log of a deleted queue. */
+  drop(queue: number): void {
+    const log = this.logs.get(queue);
+    if (log === undefined) return;
+    Object.assign(log, { awaits: 0, endsMs: 0 });
     this.changed.add(queue);
   }
 
@@ -107,7 +118,8 @@ export class JobEvents {
     const row = EVENT_ROW.encode(event);
     this.backend.put(FACTS_TABLE, pairKey(SECTION.events, queue, log.next++), row);
     log.bytes += row.length + ROW_BYTES;
-    while (log.bytes > EVENTS_KEPT.bytes) this.removeFirst(queue, log);
+    const bytesMax = Math.min(EVENTS_KEPT.bytes, log.roomBytes / this.logs.size);
+    while (log.bytes > bytesMax && log.first < log.next - 1) this.removeFirst(queue, log);
     this.changed.add(queue);
   }
 

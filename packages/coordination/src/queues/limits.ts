@@ -30,7 +30,7 @@ export const FAILURES_KEPT = 10;
 
 export const JOB_ID_LENGTH_MAX = 128;
 
-/** The events that a part keeps for its followers, and for how long after the last `follow`. Past either, they miss events. */
+/** The most events that a part keeps for its followers, and for how long after the last `follow`. Past either, they miss events. */
 export const EVENTS_KEPT = { bytes: 16 * 1024 * 1024, ms: 600_000 } as const;
 
 /** A recurring job catches up on each due time of this period. One job stands for all older ones. */

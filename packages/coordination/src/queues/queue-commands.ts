@@ -59,8 +59,8 @@ export type JobCommand =
   | JobsSend
   /** Ends the latest attempt without counting it. The message comes back after the delay. */
   | { readonly kind: 'postpone'; readonly queue: number; readonly receipt: Receipt; readonly delayMs: number }
-  /** Makes the part keep its events for a while. */
-  | { readonly kind: 'follow'; readonly queue: number }
+  /** Makes the part keep its events for a while. All logs of the group share `roomBytes`. */
+  | { readonly kind: 'follow'; readonly queue: number; readonly roomBytes: number }
   /** Adds a recurring job, or replaces the one with its id. The same schedule keeps its due time. */
   | { readonly kind: 'setRecurring'; readonly queue: number; readonly recurring: Omit<Recurrence, 'stamp'> }
   | { readonly kind: 'removeRecurring'; readonly queue: number; readonly id: string };
@@ -78,7 +78,7 @@ export interface JobsSend {
 }
 
 export interface Recurrence {
-  /** The leader makes the job of each due time from it. */
+  /** The leader makes the job of each due time from it. Its `sentMs` is the date at which it was last set or run. */
   readonly job: NewJob;
   /** Only the server reads it. */
   readonly schedule: string;

@@ -83,6 +83,8 @@ export class QueuePart {
   readonly backingOff = new Set<number>();
   /** By the queue in which they failed: how many dead letters are here. */
   readonly deadLetters = new Map<number, number>();
+  /** The messages with a story. Only they can have attempts of their own. */
+  storyCount = 0;
   private readonly backend: Backend;
   private readonly stories: Stories;
   private readonly events: JobEvents;
@@ -175,6 +177,7 @@ export class QueuePart {
   }
 
   tell(message: MessageState, story: MessageStory): void {
+    if (!message.hasStory) this.storyCount++;
     this.stories.write(this.shelf.id, message, story);
     this.shelf.save(message);
   }
@@ -260,8 +263,8 @@ export class QueuePart {
       takenMs: 0,
     };
     this.shelf.add(message, letter.content);
-    if (letter.story !== undefined) this.tell(message, letter.story);
     this.index(message);
+    if (letter.story !== undefined) this.tell(message, letter.story);
     return message.number;
   }
 
@@ -272,6 +275,7 @@ export class QueuePart {
     const successor = outcome && message.hasSuccessor && this.stories.successorOf(this.shelf.id, message);
     this.stories.end(this.shelf.id, message, outcome, result);
     this.countDeadLetter(message, -1);
+    if (message.hasStory) this.storyCount--;
     this.forgetDeadline(message);
     this.awaiting.delete(message.number);
     if (message.bornMs !== 0) this.births.delete(birthOf(message), message.number);
@@ -378,6 +382,7 @@ export class QueuePart {
     this.counts[message.status]++;
     this.order.added(message);
     this.countDeadLetter(message, 1);
+    if (message.hasStory) this.storyCount++;
     if (message.status === 'inFlight' && message.since === 'failed') this.backingOff.add(message.number);
     if (message.bornMs !== 0) this.births.add(birthOf(message), message.number);
     if (message.awaits !== 0) this.awaiting.add(message.number);

@@ -60,6 +60,7 @@ export const SECTION = {
   recurring: 15,
   dueTimes: 16,
   droppedRecurring: 17,
+  lastDates: 18,
 } as const;
 
 const FIRST_BYTES = 4;

@@ -250,6 +250,7 @@ export class QueueStore {
     part?.gate.set(undefined);
     if (part !== undefined) this.closePart(part);
     this.recurring.drop(queue);
+    this.events.drop(queue);
     this.backend.remove(FACTS_TABLE, rowKey(SECTION.parts, queue));
     this.backend.put(FACTS_TABLE, rowKey(SECTION.dropped, queue), NUMBER_ROW.encode(this.clock.stamp));
     this.highestQueue = Math.max(this.highestQueue, queue);

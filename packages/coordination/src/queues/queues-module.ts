@@ -132,7 +132,7 @@ export const queuesModule: StateModule<QueueCommand, QueueResult, Queues> = {
     sendJobs: [191, { queue: COUNT, invocation: LATIN1, jobs: listOf(SENT_JOB) }],
     postpone: [192, { queue: COUNT, receipt: RECEIPT, delayMs: COUNT }],
     regulateRunning: [193, { queue: COUNT, settings: SETTINGS, gate: GATE_RULES_WITH_RUNNING }],
-    follow: [194, { queue: COUNT }],
+    follow: [194, { queue: COUNT, roomBytes: COUNT }],
     setRecurring: [
       195,
       { queue: COUNT, recurring: fieldsOf({ job: NEW_JOB, schedule: TEXT, dueMs: COUNT }) },

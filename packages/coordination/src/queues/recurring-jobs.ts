@@ -1,5 +1,5 @@
 /**
- * The recurring jobs of a group. They are only rows, one by id and one by due time, so they cost nothing until they are due.
+ * The recurring jobs of a group. They are only rows, by id, by due time and by the date of their last change, so they cost nothing until they are due.
  * The state knows no date: the leader reads the due ones, and proposes their runs (U10).
  */
 import { latin1Encode } from '@synod/consensus';
@@ -27,7 +27,7 @@ const RECURRING_ROW = rowOf(
   1,
   fieldsOf<Recurrence>({ job: NEW_JOB, schedule: TEXT, dueMs: COUNT, stamp: COUNT }),
 );
-const DUE_ROW = rowOf(1, fieldsOf({ queue: COUNT, id: LATIN1 }));
+const NAME_ROW = rowOf(1, fieldsOf({ queue: COUNT, id: LATIN1 }));
 const PAST_ALL_IDS = '\xff'.repeat(JOB_ID_LENGTH_MAX + 1);
 const DROPPED_ROW = rowOf(1, COUNT).encode(0);
 
@@ -71,7 +71,7 @@ export class RecurringJobs {
   *dueRuns(dateMs: number, calendar: Calendar): Generator<DueRun> {
     const due = { from: rowKey(SECTION.dueTimes, 0), to: rowKey(SECTION.dueTimes, dateMs + 1) };
     for (const { value } of this.backend.scan(FACTS_TABLE, due)) {
-      const { queue, id } = DUE_ROW.decode(value);
+      const { queue, id } = NAME_ROW.decode(value);
       const recurring = present(this.get(queue, id), 'a due time has its recurring job');
       const nextMs = calendar.nextAfter(recurring, Math.max(recurring.dueMs, dateMs - CATCH_UP_MS));
       if (nextMs === 'unreadable') continue;
@@ -79,22 +79,35 @@ export class RecurringJobs {
     }
   }
 
-  /** An application may set its recurring jobs at each start. That must neither skip a due time nor repeat one. */
+  /** A recurring job that was last set or run long after this date. A clock is or was wrong, and the job waits too long. */
+  misdated(dateMs: number): (Recurrence & { readonly queue: number }) | undefined {
+    const [row] = this.backend.scan(FACTS_TABLE, {
+      ...rowsOf(SECTION.lastDates, dateMs + CATCH_UP_MS + 1),
+      limit: 1,
+    });
+    if (row === undefined) return undefined;
+    const { queue, id } = NAME_ROW.decode(row.value);
+    return { ...present(this.get(queue, id), 'a date has its recurring job'), queue };
+  }
+
+  /** An application may set its recurring jobs at each start. That must neither skip a due time nor repeat one. It mends a misdated job. */
   set(queue: number, given: Omit<Recurrence, 'stamp'>, stamp: number): void {
     const before = this.remove(queue, given.job.id);
+    const goesOn = before?.schedule === given.schedule && before.job.sentMs <= given.job.sentMs + CATCH_UP_MS;
     this.put(queue, {
       ...given,
-      dueMs: before?.schedule === given.schedule ? before.dueMs : given.dueMs,
+      dueMs: goesOn ? before.dueMs : given.dueMs,
       stamp,
     });
   }
 
   /** Moves a recurring job on to its next due time. @returns false if the run is void */
-  advance({ queue, id, stamp: readStamp, nextMs }: DueRun, stamp: number): boolean {
+  advance({ queue, id, stamp: readStamp, job: { sentMs }, nextMs }: DueRun, stamp: number): boolean {
     const recurring = this.get(queue, id);
     if (recurring?.stamp !== readStamp) return false;
     this.remove(queue, id);
-    if (nextMs !== undefined) this.put(queue, { ...recurring, dueMs: nextMs, stamp });
+    if (nextMs !== undefined)
+      this.put(queue, { ...recurring, job: { ...recurring.job, sentMs }, dueMs: nextMs, stamp });
     return true;
   }
 
@@ -103,7 +116,7 @@ export class RecurringJobs {
     const recurring = this.get(queue, id);
     if (recurring === undefined) return undefined;
     this.backend.remove(FACTS_TABLE, idKey(queue, id));
-    this.backend.remove(FACTS_TABLE, dueKey(queue, recurring));
+    for (const key of dateKeys(queue, recurring)) this.backend.remove(FACTS_TABLE, key);
     this.firstDueMs = undefined;
     return recurring;
   }
@@ -134,7 +147,8 @@ export class RecurringJobs {
   private put(queue: number, recurring: Recurrence): void {
     const { id } = recurring.job;
     this.backend.put(FACTS_TABLE, idKey(queue, id), RECURRING_ROW.encode(recurring));
-    this.backend.put(FACTS_TABLE, dueKey(queue, recurring), DUE_ROW.encode({ queue, id }));
+    for (const key of dateKeys(queue, recurring))
+      this.backend.put(FACTS_TABLE, key, NAME_ROW.encode({ queue, id }));
     this.firstDueMs = undefined;
   }
 
@@ -148,6 +162,10 @@ function idKey(queue: number, id: string): Uint8Array {
   return joined([rowKey(SECTION.recurring, queue), latin1Encode(id)]);
 }
 
-function dueKey(queue: number, { dueMs, job }: Recurrence): Uint8Array {
-  return joined([pairKey(SECTION.dueTimes, dueMs, queue), latin1Encode(job.id)]);
+function dateKeys(queue: number, { dueMs, job }: Recurrence): Uint8Array[] {
+  const id = latin1Encode(job.id);
+  return [
+    joined([pairKey(SECTION.dueTimes, dueMs, queue), id]),
+    joined([pairKey(SECTION.lastDates, job.sentMs, queue), id]),
+  ];
 }

@@ -48,7 +48,7 @@ function setRecurring(id: string, queue = 1): QueueCommand {
 
 test('U13 a log of events drops its oldest at its bound, and leaves no row at its end', () => {
   const queues = new RulesMachine();
-  queues.run({ ...QUEUES, kind: 'follow' });
+  queues.run({ ...QUEUES, kind: 'follow', roomBytes: 2 ** 30 });
   queues.send();
   const held = queues.next();
   // Sixteen such events are a little over the bound.
@@ -144,7 +144,7 @@ test('below cluster version 14, its commands are refused', () => {
     { ...QUEUES, kind: 'sendJobs', invocation: '', jobs: [] },
     { ...QUEUES, kind: 'postpone', receipt: { number: 1, fence: 1 }, delayMs: 0 },
     { ...QUEUES, kind: 'regulateRunning', settings: SETTINGS, gate },
-    { ...QUEUES, kind: 'follow' },
+    { ...QUEUES, kind: 'follow', roomBytes: 2 ** 30 },
     setRecurring('a'),
     { ...QUEUES, kind: 'removeRecurring', id: 'a' },
     { module: 'queues', kind: 'recur', runs: [] },

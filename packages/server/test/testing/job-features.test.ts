@@ -44,7 +44,7 @@ test('a removed, purged or timed-out job fires its signal and frees its slot', a
   await queue.send('purged');
   await cluster.pass(500);
   await queue.remove('a');
-  await cluster.pass(1_500);
+  await cluster.pass(6_500);
   await queue.purge();
   await queue.send('own limit', { id: 'b', timeoutSeconds: 2 });
   await queue.send('limit of the worker', { id: 'c' });
@@ -54,12 +54,12 @@ test('a removed, purged or timed-out job fires its signal and frees its slot', a
   assert.ok(runs.every(({ signal }) => signal.aborted));
 });
 
-test('an outage fires the signal, and the handler keeps its slot', async (context) => {
+test('an outage fires the signal, and the handler keeps its slot until its job is removed', async (context) => {
   const { cluster, synod } = await application(context);
   const queue = synod.queue('mail', { visibilitySeconds: 3 });
   const { runs, handler } = heldHandlers();
   await queue.work(handler, QUIET);
-  await queue.send(1);
+  await queue.sendMany([{ data: 1, id: 'a' }, { data: 2 }]);
   await cluster.pass(500);
   for (const member of cluster.members) cluster.kill(member);
   await cluster.pass(10_000);
@@ -68,6 +68,65 @@ test('an outage fires the signal, and the handler keeps its slot', async (contex
   assert.deepEqual(
     runs.map(({ signal }) => signal.aborted),
     [true],
+  );
+  await queue.remove('a');
+  await cluster.pass(7_000);
+  assert.equal(runs.length, 2);
+});
+
+test('stop() waits while the handler of a removed job cleans up, and its error is told', async (context) => {
+  const { cluster, synod } = await application(context);
+  const queue = synod.queue('mail', { visibilitySeconds: 3 });
+  const { runs, handler } = heldHandlers();
+  const told: unknown[] = [];
+  const worker = await queue.work(handler, { onError: (error) => told.push(error) });
+  await queue.send(1, { id: 'a' });
+  await cluster.pass(500);
+  await queue.remove('a');
+  await cluster.pass(1_500);
+  const stopped = worker.stop().then(() => told.push('stopped'));
+  runs[0]!.reject('rollback failed');
+  await stopped;
+  assert.deepEqual(told.slice(1), ['rollback failed', 'stopped']);
+});
+
+test('a replacement takes the place of a dead letter', async (context) => {
+  const { synod } = await application(context);
+  const queue = synod.queue('index', { attempts: 1 });
+  await queue.send('old', { id: 'a' });
+  await (await queue.receive())[0]!.fail('no');
+  await queue.send('new', { id: 'a', replace: true });
+  assert.deepEqual([await queue.retryFailed(), (await queue.job('a'))?.data], [0, 'new']);
+});
+
+test('the delay of retry() does not count against the limit of running jobs', async (context) => {
+  const { synod } = await application(context);
+  const queue = synod.queue('calls', { concurrency: 1 });
+  await queue.sendMany([{ data: 1 }, { data: 2 }]);
+  await (await queue.receive())[0]!.retry(600);
+  assert.equal((await queue.receive())[0]?.data, 2);
+});
+
+test('attempts end, also if the dead-letter queue was deleted', async (context) => {
+  const { synod } = await application(context);
+  const queue = synod.queue('mail', { attempts: 1 });
+  await queue.send(1, { id: 'a' });
+  await synod.queue('mail-dead').delete();
+  await queue.work(() => assert.fail(), QUIET);
+  await assert.rejects(queue.result('a'), /failed in attempt 2/);
+});
+
+test('a flood keeps its order in a FIFO topic and in a FIFO queue, with signals or without', async (context) => {
+  const { synod } = await application(context, { members: 1 });
+  const [topic, queue] = [synod.topic('orders.fifo'), synod.queue('orders.fifo')];
+  const { signal } = new AbortController();
+  const numbers = Array.from({ length: 1_100 }, (_, at) => at);
+  await topic.subscribe(queue);
+  await Promise.all(numbers.map((at) => topic.publish(at, at % 2 ? { signal } : {})));
+  await Promise.all(numbers.map((at) => queue.send(at, at % 2 ? { signal } : {})));
+  assert.deepEqual(
+    (await all(queue.peek())).map(({ body }) => Number(body)),
+    [...numbers, ...numbers],
   );
 });
 
@@ -364,18 +423,25 @@ test('sendMany keeps the order, counts duplicates, and says how far it came', as
     .catch((error) => error);
   assert.ok(error instanceof SendManyError);
   assert.deepEqual([error.code, error.stored, (await queue.counts()).ready], ['INVALID', 2, 2_402]);
+  const refused = [...'abcde'].map((data) => ({ data, group: data === 'd' ? 'with space' : data }));
+  await assert.rejects(queue.sendMany(refused), { stored: 3 });
 });
 
-test('sendMany does not hold the jobs of a slow source back', async (context) => {
+test('sendMany does not hold the jobs or an error of a silent source back', async (context) => {
   const { cluster, synod } = await application(context);
   const queue = synod.queue('slow');
-  void queue.sendMany(
-    (async function* () {
-      yield { data: 1 };
-      await hang();
-    })(),
-  );
+  async function* silentAfter(group: string) {
+    yield { data: 1, group };
+    await hang();
+  }
+  const stop = new AbortController();
+  const stopped = assert.rejects(queue.sendMany(silentAfter('a'), { signal: stop.signal }), {
+    name: 'AbortError',
+  });
+  const refused = assert.rejects(queue.sendMany(silentAfter('with space')), SendManyError);
   await cluster.pass(2_000);
+  stop.abort();
+  await Promise.all([stopped, refused]);
   assert.equal((await queue.counts()).ready, 1);
 });
 

@@ -118,8 +118,8 @@ export const JOB_MUTANTS: readonly QueueMutant[] = [
     of: 'U13',
     what: 'a renewed log numbers its events from the start',
     inState({ store: { events } }) {
-      plant(events, 'follow', (follow) => (queue, stamp) => {
-        follow(queue, stamp);
+      plant(events, 'follow', (follow) => (queue, stamp, roomBytes) => {
+        follow(queue, stamp, roomBytes);
         events.logs.get(queue)!.next = 0;
       });
     },

@@ -11,6 +11,7 @@ import { type QueueClients, SETTINGS } from './queue-clients.ts';
 /** Nobody receives from the last two. */
 export const JOB_QUEUE = { worked: 21, dead: 22, recurring: 23 } as const;
 const WORKED = { module: 'queues', queue: JOB_QUEUE.worked } as const;
+const FOLLOW = { ...WORKED, kind: 'follow', roomBytes: 2 ** 30 } as const;
 const RECURRING = { module: 'queues', queue: JOB_QUEUE.recurring } as const;
 const DEAD_LETTERS = { receivesMax: 2, to: { queue: JOB_QUEUE.dead, group: undefined } };
 const IDS = ['a', 'b', 'c', 'd', 'e', 'f'];
@@ -51,11 +52,11 @@ export class JobClients {
       clients.every(1_800, () => this.send());
       clients.every(600, () => this.take());
       clients.every(1_000, () => this.readEvents());
-      clients.every(10_000, () => clients.insist({ ...WORKED, kind: 'follow' }));
+      clients.every(10_000, () => clients.insist(FOLLOW));
     };
     clients.configure(JOB_QUEUE.dead, false, () =>
       clients.insist({ ...WORKED, kind: 'regulateRunning', settings: SETTINGS, gate }, () =>
-        clients.insist({ ...WORKED, kind: 'follow' }, begin),
+        clients.insist(FOLLOW, begin),
       ),
     );
     clients.configure(JOB_QUEUE.recurring, false, () => {

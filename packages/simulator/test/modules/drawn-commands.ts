@@ -471,7 +471,7 @@ const queues = {
     jobs: d.some(() => ({ job: newJob(d), mode: d.of('add', 'replace', 'replace', 'duplicate') })),
   }),
   postpone: (d) => ({ ...oneReceipt(d), delayMs: d.of(0, 900, 9e6) }),
-  follow: (d) => ({ queue: queue(d) }),
+  follow: (d) => ({ queue: queue(d), roomBytes: d.of(300, 9e6) }),
   setRecurring: (d) => ({
     queue: queue(d),
     recurring: { job: newJob(d), schedule: d.name(), dueMs: d.nowMs },

@@ -4,6 +4,7 @@ import { durationText } from '@synod/dashboard/text/quantities.ts';
 import { type HealthFinding, warning } from '../../host/health.ts';
 import type { QueueMember } from './actions/action-call.ts';
 import type { QueueGroup } from './broker/queue-group.ts';
+import { RETENTION_SECONDS } from './model/limits.ts';
 import type { DefinedQueue } from './model/queue-definition.ts';
 
 /** With the default retention, that is one day before the deletion. The alert SynodQueueMessagesExpireSoon has the same number. */
@@ -32,7 +33,9 @@ export function oldMessageFindings(member: QueueMember): HealthFinding[] {
   return nearest.map(([{ name, settings }, share]) =>
     warning(
       `The queue ${name} deletes its oldest message in ${durationText((Math.max(0, 1 - share) * settings.retentionMs) / 1000)}, although no worker has finished it.`,
-      `Start its workers, or resume it. To gain time, run \`synod queue set ${name} MessageRetentionPeriod=1209600\`.`,
+      settings.retentionMs < RETENTION_SECONDS.max * 1000
+        ? `Start its workers, or resume it. To gain time, run \`synod queue set ${name} MessageRetentionPeriod=${RETENTION_SECONDS.max}\`.`
+        : 'Start its workers, or resume it.',
     ),
   );
 }

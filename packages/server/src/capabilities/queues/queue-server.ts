@@ -201,7 +201,7 @@ export class QueueServer implements SqsFrontParts {
       };
       const written = call.work?.keepWrite();
       try {
-        if (action.startsWith('Send')) await payForSends(call, input);
+        if (action.startsWith('Send') || action === 'SetRecurringJob') await payForSends(call, input);
         if (carried !== undefined) return await runBurst(call, (one) => this.run(carried, one));
         return (await this.run(action, call, EVENT_ACTIONS.get(action))) ?? {};
       } finally {

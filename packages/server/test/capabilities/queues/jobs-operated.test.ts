@@ -50,3 +50,32 @@ test('a restore has the recurring jobs, the rules of a job, its replacement, and
   const count = await ticks();
   await until(async () => (await ticks()) > count);
 });
+
+test('health names a recurring job that a wrong clock has put off, and setting it again mends that', async (context) => {
+  const { endpoint, host, synod: command } = await queueMember(context);
+  await using synod = await connect(endpoint);
+  const queue = synod.queue('ticks');
+  const set = () => queue.setRecurring('tick', 1, { everySeconds: 3_600 });
+  const warns = async () =>
+    /recurring job tick of the queue ticks waits until/.test((await command('health')).stdout);
+  await set();
+  const ahead = context.mock.method(host.time, 'nowMs', () => Date.now() + 30 * DAY_SECONDS * 1000);
+  await until(async () => (await queue.counts()).ready > 0);
+  ahead.mock.restore();
+  assert.equal(await warns(), true);
+  await set();
+  assert.equal(await warns(), false);
+  assert.ok(+(await queue.recurring().next()).value.nextAt <= Date.now() + 3_600_000);
+});
+
+test('the events for followers take only a small share of the quota', async (context) => {
+  const { endpoint } = await queueMember(context, { storeBytesMax: 4_000_000 });
+  await using synod = await connect({ endpoints: endpoint, timeoutMs: 30_000 });
+  const queue = synod.queue('reports');
+  const events = await queue.events();
+  await queue.send(1);
+  const [message] = await queue.receive({ visibilitySeconds: 600 });
+  for (let round = 0; round < 2; round++)
+    await Promise.all(Array.from({ length: 40 }, () => message!.progress('x'.repeat(4_000))));
+  assert.equal((await events.next()).value.kind, 'missed');
+});

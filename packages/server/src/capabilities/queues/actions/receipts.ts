@@ -1,5 +1,6 @@
 /** DeleteMessage, ChangeMessageVisibility, and their batches (Q1 to Q5). */
 import type {
+  JobFailure,
   QueueHide,
   QueueSettle,
   ReceiptDemand,
@@ -36,12 +37,13 @@ const hide: EntriesHandler = (call, queue, entries) =>
     receipts: entries.map((entry) =>
       orError(() => ({ hiddenMs: hiddenMsOf(entry), ...receiptOf(queue, entry) })),
     ),
-    commandOf: (receipts) => ({
-      kind: 'hide',
-      queue: queue.id,
-      demand: demandOf(call, queue, 'latest'),
-      receipts,
-    }),
+    commandOf: (receipts) =>
+      asFailure(call, queue, receipts) ?? {
+        kind: 'hide',
+        queue: queue.id,
+        demand: demandOf(call, queue, 'latest'),
+        receipts,
+      },
     reasons: {
       stale: EXPIRED,
       gone: GONE,
@@ -56,7 +58,7 @@ export const changeMessageVisibilityBatch = batchAction('ChangeMessageVisibility
 
 interface ReceiptWork<Entry> {
   readonly receipts: readonly (Entry | SqsError)[];
-  readonly commandOf: (receipts: readonly Entry[]) => QueueSettle | QueueHide;
+  readonly commandOf: (receipts: readonly Entry[]) => QueueSettle | QueueHide | JobFailure;
   /** The outcomes that are errors. */
   readonly reasons: Partial<Record<ReceiptOutcome, string>>;
 }
@@ -90,6 +92,30 @@ function demandOf({ input }: ActionCall, queue: DefinedQueue, ofFifo: ReceiptDem
     throw invalidValue('SynodReceipt', asked, 'Must be latest or held');
   if (queue.isFifo) return ofFifo;
   return asked ?? (isFenced(queue.definition.tags) ? 'latest' : 'any');
+}
+
+/** The library's `message.retry()` ends an attempt. As a new timeout, its delay would count against a limit of running jobs. */
+function asFailure(
+  { input, member }: ActionCall,
+  queue: DefinedQueue,
+  [receipt, ...more]: QueueHide['receipts'],
+): JobFailure | undefined {
+  if (
+    !queue.definition.gate?.runningMax ||
+    input.text('SynodReceipt') !== 'latest' ||
+    !receipt ||
+    more.length > 0
+  )
+    return undefined;
+  const failure = { error: 'The worker has called message.retry().', wallMs: member.broker.time.nowMs() };
+  return {
+    kind: 'fail',
+    queue: queue.id,
+    receipt,
+    failure,
+    backoffMs: receipt.hiddenMs,
+    deadLetters: undefined,
+  };
 }
 
 function receiptOf(queue: DefinedQueue, entry: RequestParameters): PlacedReceipt {

@@ -21,7 +21,7 @@ import { messageIdOf, messageIdOfJob } from '../model/message-content.ts';
 import { RequestParameters, wholeIn } from '../model/parameters.ts';
 import { type DefinedQueue, deadLetterName, inletsOf } from '../model/queue-definition.ts';
 import { invalidValue, missing, SqsError } from '../model/sqs-error.ts';
-import { type ActionCall, demand, invocationOf } from './action-call.ts';
+import { type ActionCall, demand, invocationOf, isPermitted } from './action-call.ts';
 import { singleAction } from './batches.ts';
 import { readOutgoing } from './outgoing-message.ts';
 import { entranceOf, messageIdsOf, newMessageOf, tooLarge } from './send.ts';
@@ -78,6 +78,9 @@ export const sendJobs = singleAction('write', async (call, queue) => {
       const sent = await broker.run(group, queue, { kind: 'sendJobs', queue: queue.id, invocation, jobs });
       for (const { number, firstId } of sent.duplicates) duplicates.set(jobs[number], firstId);
     }),
+  );
+  await Promise.all(
+    entries.flatMap(({ job, mode }) => (mode === 'replace' ? removeDeadLetter(call, queue, job) : [])),
   );
   const Jobs = entries.map((entry): SentJob => {
     const firstId = duplicates.get(entry);
@@ -171,6 +174,25 @@ function readEntry(
   const job = readJob(call, queue, entry, id === undefined ? spareId : messageIdOfJob(queue.id, id));
   const rules = readRules(call, queue, entry);
   return { job: rules ? { ...job, rules } : job, mode: replaces ? 'replace' : 'add' };
+}
+
+/** A retry would bring the replaced job back, beside its replacement. */
+async function removeDeadLetter(
+  call: ActionCall,
+  source: DefinedQueue,
+  { id, sentMs }: NewJob,
+): Promise<void> {
+  const { broker } = call.member;
+  const queue = broker.named(deadLetterName(source));
+  if (queue === undefined || !isPermitted(call, queue.name, 'readwrite')) return;
+  for (const found of await jobsWithId(broker, [{ queue, source: source.id }], id, 'glance'))
+    if (found.end === undefined && (found.story?.sentMs ?? 0) < sentMs)
+      await broker.run(found.group, queue, {
+        kind: 'remove',
+        queue: queue.id,
+        numbers: [found.message.number],
+        ended: [],
+      });
 }
 
 async function checked(broker: QueueBroker, queue: DefinedQueue, entry: Entry): Promise<Entry> {

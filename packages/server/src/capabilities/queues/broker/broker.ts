@@ -207,14 +207,10 @@ export class QueueBroker {
     return to;
   }
 
-  /** Also of a queue without a redrive policy, because a job may have attempts of its own. */
-  deadLetterQueueOf(queue: DefinedQueue): DefinedQueue | undefined {
-    return queue.deadLetters || this.hasJobRules ? this.named(deadLetterName(queue)) : undefined;
-  }
-
   /** When and where the messages of a part become dead letters. A dead-letter queue that is down does not stop its source. */
   async deadLettersOf(queue: DefinedQueue, from: number): Promise<QueueTake['deadLetters']> {
-    const target = this.deadLetterQueueOf(queue);
+    // Without a redrive policy, only jobs with attempts of their own go there.
+    const target = queue.deadLetters || this.hasJobRules ? this.named(deadLetterName(queue)) : undefined;
     const receivesMax = queue.deadLetters?.receivesMax ?? AMOUNT_MAX;
     try {
       return target && { receivesMax, to: await this.addressOf(target, from) };

@@ -5,6 +5,9 @@ import { PEEK_BYTES_MAX, RESULTS_A_LIST } from '../model/limits.ts';
 import type { DefinedQueue } from '../model/queue-definition.ts';
 import type { AskedCopy } from './group-questions.ts';
 
+/** Of a group's quota, for all its logs. So followers cannot fill the group. */
+const QUOTA_SHARE = 1 / 32;
+
 /** The next event that a follower wants: its log, and its number there. */
 export interface EventPlace {
   readonly opened: number;
@@ -25,7 +28,10 @@ export async function readEvents(
   const { store } = group.state;
   let log = store.events.logs.get(queue.id);
   while (log === undefined || (log.awaits === 0 && log.endsMs - store.clock.nowMs < EVENTS_KEPT.ms / 2)) {
-    await group.run(queue, { kind: 'follow', queue: queue.id });
+    const roomBytes = Math.floor(
+      (group.service.status().storeBytesMax || Number.MAX_SAFE_INTEGER) * QUOTA_SHARE,
+    );
+    await group.run(queue, { kind: 'follow', queue: queue.id, roomBytes });
     log = store.events.logs.get(queue.id);
   }
   const { opened } = log;

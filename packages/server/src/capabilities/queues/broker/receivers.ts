@@ -270,8 +270,8 @@ export class Receivers {
     { attempt, count, hiddenMs, client, work, wantsStories }: ReceiveRequest,
   ): Promise<ReceivedMessage[]> {
     const { clock } = this.broker;
-    const deadLetters =
-      this.broker.deadLetterQueueOf(queue) && (await this.broker.deadLettersOf(queue, group.number));
+    const mayHaveLimit = queue.deadLetters !== undefined || (group.partOf(queue)?.storyCount ?? 0) > 0;
+    const deadLetters = mayHaveLimit ? await this.broker.deadLettersOf(queue, group.number) : undefined;
     const command: QueueTake = {
       kind: 'take',
       queue: queue.id,

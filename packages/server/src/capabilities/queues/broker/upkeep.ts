@@ -174,7 +174,15 @@ export class QueueUpkeep {
   }
 
   private *lateRuns({ number, state }: QueueGroup): Generator<HealthFinding> {
-    const { nextDueMs } = state.store.recurring;
+    const { recurring } = state.store;
+    const { nextDueMs } = recurring;
+    const misdated = recurring.misdated(this.broker.time.nowMs());
+    const queue = misdated && this.broker.withId(misdated.queue);
+    if (queue && misdated)
+      yield warning(
+        `The recurring job ${misdated.job.id} of the queue ${queue.name} waits until ${new Date(misdated.dueMs).toISOString()}, because a clock is or was wrong.`,
+        'If the clocks are right now, set this recurring job again, and any others that `synod queue show-recurring` shows as due too late.',
+      );
     if (nextDueMs < this.broker.time.nowMs() - CATCH_UP_MS)
       yield warning(
         `Recurring jobs in ${nameOfGroup(number)} were due at ${new Date(nextDueMs).toISOString()}, and are not sent yet.`,
