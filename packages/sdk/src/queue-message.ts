@@ -137,7 +137,12 @@ export class QueueMessage<Payload> {
     const { backoffSeconds = 0, final = false } = options;
     checkWhole('backoffSeconds', backoffSeconds, 0, BACKOFF_SECONDS_MAX);
     const text = textOfError(error).slice(0, ERROR_LENGTH_MAX);
-    const input = { Error: text, BackoffMs: backoffSeconds * 1000, IsFinal: String(final) };
+    const input = {
+      Error: text,
+      BackoffMs: backoffSeconds * 1000,
+      IsFinal: String(final),
+      HasOwnAttempts: this.rules?.Attempts && 'true',
+    };
     const tell = async (): Promise<void> => {
       if (final) await this.#calls.ensureDeadLetterQueue();
       await this.call('FailMessage', input).catch((refusal: unknown) => {

@@ -44,10 +44,7 @@ export const failMessage = attemptAction(async (attempt) => {
     receipt: attempt.receipt,
     failure: error === undefined ? undefined : { error, wallMs: member.broker.time.nowMs() },
     backoffMs: input.whole('BackoffMs', { min: 0, max: LONG_DELAY_MS_MAX }) ?? 0,
-    deadLetters:
-      input.text('IsFinal') === 'true'
-        ? await finalPlace(attempt)
-        : await member.broker.deadLettersOf(attempt.queue, attempt.receipt.group),
+    deadLetters: await deadLettersOf(attempt),
   };
 });
 
@@ -77,6 +74,14 @@ function attemptAction(
       );
     });
   };
+}
+
+async function deadLettersOf(attempt: Attempt): Promise<JobFailure['deadLetters']> {
+  const { call, queue, receipt } = attempt;
+  if (call.input.text('IsFinal') === 'true') return await finalPlace(attempt);
+  // Other jobs must not wait for a dead-letter queue that is down.
+  if (queue.deadLetters === undefined && !call.input.has('HasOwnAttempts')) return undefined;
+  return await call.member.broker.deadLettersOf(queue, receipt.group);
 }
 
 async function finalPlace({ call, queue, receipt }: Attempt): Promise<JobFailure['deadLetters']> {
