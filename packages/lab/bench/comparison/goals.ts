@@ -33,7 +33,12 @@ export const GOALS: Readonly<Record<string, Readonly<Record<string, number>>>> =
     'a compaction of 230 MB beside puts': 0.67,
   },
   restic: { 'a first backup': 0.7, 'its restore': 0.8 },
-  BullMQ: { 'jobs sent': 1.2, 'jobs sent with ids': 1.2, 'jobs worked, with results kept': 1.2 },
+  BullMQ: {
+    'jobs sent': 1.2,
+    'jobs sent with ids': 1.2,
+    'jobs sent in bulk': 1.5,
+    'jobs worked, with results kept': 1.2,
+  },
   Garage: { 'uploads of 1 MiB': 1, 'upload of 1 GiB': 1 },
   ZooKeeper: { 'sets, 1 client': 1, 'creates, 1 client': 1 },
   ElasticMQ: { 'sends, single': 0.8, 'receives and deletes, single': 0.8 },
