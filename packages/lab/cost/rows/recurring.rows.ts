@@ -58,6 +58,8 @@ export const ROWS: readonly CostRow[] = [
       await inBatches(n, (at) => group.submit(setRecurring(queue!, at)));
       const { store } = group.state;
       assert.ok(group.leads && store.recurring.get(queue!, `${n - 1}`));
+      // A read costs other steps while some rows are only in memory.
+      await until(() => store.backend.pendingRows === 0);
       const { stamp } = store.clock;
       const review = async (): Promise<void> => {
         // As after any change of a recurring job, the earliest due time is read again.
