@@ -189,10 +189,12 @@ test(
       async () => {
         const line = `secrets rotate --now --file=${m1.root}/root.env`;
         const ends = await Promise.all([m1.attempt(line), m1.attempt(line)]);
-        assert.deepEqual(ends.map(({ code }) => code).sort(), [0, 1]);
+        const [winner, loser] = ends.sort((one, other) => Number(one.code) - Number(other.code));
+        assert.equal(winner.code, 0);
+        // A loser that signs in only after the rotation is refused as any other command is, with the exit code 2.
         assert.match(
-          ends.find(({ code }) => code === 1)!.stderr,
-          /another rotation has replaced.*admin\.env/,
+          `${loser.code} ${loser.stderr}`,
+          /^(1 .*another rotation has replaced|2 .*If a rotation has replaced).*admin\.env/s,
         );
         assert.equal(await acceptedOf([variablesIn(`${m1.root}/root.env`)]), 1);
       },
