@@ -128,13 +128,21 @@ describe('a major upgrade', {
     assert.deepEqual(readdirSync(primary.pathOf('server/upgrade')), []);
   });
 
-  test('PG15 an upgrade outlasts its command, and brings rows, statistics and indexes to every member', async () => {
+  test('PG15 an upgrade outlasts its command, and brings rows, statistics and indexes to every member', async (context) => {
     const primary = await cluster.settled(servers);
     const file = join(cluster.base.directory, 'followed.backup');
-    const following = assert.rejects(
-      synodPostgres('backup', file, '--follow', '--url', cluster.url),
-      /upgraded.*Begin a new backup/,
-    );
+    const backup = execute(process.execPath, [
+      SYNOD_JS,
+      'postgres',
+      'backup',
+      file,
+      '--follow',
+      '--url',
+      cluster.url,
+    ]);
+    // It would try again for ever after a failure of this test.
+    context.after(() => backup.child.kill());
+    const following = assert.rejects(backup, /upgraded.*Begin a new backup/);
     const indexFile = "select pg_relation_filenode('words_word_key')";
     const oldIndexFile = await sql(indexFile);
     const first = upgrade();

@@ -76,6 +76,7 @@ export const MEMBER_SESSION = {
 export const BEYOND_MAX_CONNECTIONS = { replication: 'database' };
 
 export const PROMOTION_FILE = 'data/promote';
+const LAST_LINES_MS = 1_000;
 const REFUSED_END = /ERROR: +(must be a superuser|permission denied) to terminate/;
 
 export class ServerProcess {
@@ -172,6 +173,8 @@ export class ServerProcess {
   async untilStarted(check: () => void): Promise<void> {
     while (!this.takesConnections) {
       check();
+      // The lines with the reason may be read after the exit.
+      if (!this.isRunning) await withTimeout(this.closed, LAST_LINES_MS, 'the log').catch(ignoreTimeout);
       this.checkRunning();
       await sleep(POLL_MS);
     }
