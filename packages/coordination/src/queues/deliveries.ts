@@ -151,7 +151,8 @@ export class Deliveries {
     const { deduplications, invocations } = this.store;
     const first = invocations.get(invocation);
     if (first !== undefined) return { kind: 'queueJobsSent', duplicates: answerIn(first) };
-    if (invocations.isFull || deduplications.isFull) return { kind: 'queueBusy' };
+    if (invocations.isFull || (part.facts.settings.isOrdered && deduplications.isFull))
+      return { kind: 'queueBusy' };
     const duplicates: AcceptedMessage[] = [];
     for (const [number, { job, mode }] of jobs.entries()) {
       if (mode === 'replace') part.replace(job);

@@ -175,3 +175,13 @@ test('rows without the features of cluster version 14 have the bytes of release 
     assert.equal(hash.digest('hex').slice(0, 16), 'cdba3f769e7ea4ae');
   }
 });
+
+test('a full window of deduplication ids holds up only FIFO queues', (context) => {
+  const queues = new RulesMachine();
+  queues.run({ ...QUEUES, queue: 2, kind: 'configure', settings: { ...SETTINGS, isOrdered: true } });
+  context.mock.getter(queues.store.deduplications, 'isFull', () => true);
+  const send = (queue: number) =>
+    queues.run({ ...QUEUES, queue, kind: 'sendJobs', invocation: '', jobs: [{ job: JOB, mode: 'add' }] })[0]!
+      .kind;
+  assert.deepEqual([send(1), send(2)], ['queueJobsSent', 'queueBusy']);
+});
