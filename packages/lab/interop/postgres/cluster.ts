@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { TestContext } from 'node:test';
 import { promisify } from 'node:util';
 import { freePorts } from '@synod/network/test/free-ports.ts';
 import { eventually as withPatience } from '@synod/network/test/until.ts';
@@ -28,6 +29,13 @@ export const execute = promisify(execFile);
 /** Runs `synod postgres`. Resolves to its output, or rejects with its error. */
 export async function synodPostgres(...words: readonly string[]): Promise<string> {
   return (await execute(process.execPath, [SYNOD_JS, 'postgres', ...words])).stdout;
+}
+
+/** Runs `synod postgres backup --follow`, at most until the end of the test. It would otherwise try again for ever. */
+export function followingBackup(context: TestContext, file: string, url: string) {
+  const backup = execute(process.execPath, [SYNOD_JS, 'postgres', 'backup', file, '--follow', '--url', url]);
+  context.after(() => backup.child.kill('SIGKILL'));
+  return backup;
 }
 
 /** PostgreSQL's recoveries need more than the default time. */

@@ -21,6 +21,7 @@ import {
   connect,
   eventually,
   execute,
+  followingBackup,
   isAlive,
   POSTGRES_BIN,
   PostgresCluster,
@@ -91,16 +92,7 @@ test('a backup follows the log through a crash, and restores a moment before a m
   const member = await source.start();
   const file = join(source.base.directory, 'backup');
   await valueAt(source.url, "create table notes as select 'first' as note");
-  const following = execute(process.execPath, [
-    SYNOD_JS,
-    'postgres',
-    'backup',
-    file,
-    '--follow',
-    '--url',
-    source.url,
-  ]);
-  context.after(() => following.child.kill('SIGKILL'));
+  const following = followingBackup(context, file, source.url);
   await eventually('the first part is saved', () => existsSync(file));
   // Without this file it cannot recover in place, so a new timeline begins.
   rmSync(member.pathOf('server/data/global/pg_control'));

@@ -8,6 +8,7 @@ import {
   connect,
   eventually,
   execute,
+  followingBackup,
   POSTGRES_BIN,
   PostgresCluster,
   type PostgresMember,
@@ -131,17 +132,7 @@ describe('a major upgrade', {
   test('PG15 an upgrade outlasts its command, and brings rows, statistics and indexes to every member', async (context) => {
     const primary = await cluster.settled(servers);
     const file = join(cluster.base.directory, 'followed.backup');
-    const backup = execute(process.execPath, [
-      SYNOD_JS,
-      'postgres',
-      'backup',
-      file,
-      '--follow',
-      '--url',
-      cluster.url,
-    ]);
-    // It would try again for ever after a failure of this test.
-    context.after(() => backup.child.kill());
+    const backup = followingBackup(context, file, cluster.url);
     const following = assert.rejects(backup, /upgraded.*Begin a new backup/);
     const indexFile = "select pg_relation_filenode('words_word_key')";
     const oldIndexFile = await sql(indexFile);
