@@ -67,9 +67,8 @@ export class Topic<Payload> {
   readonly name: string;
   private readonly requests: Requests;
   private readonly options: TopicOptions;
-  /** The publishes that wait for the first one. That may create the topic, and they would overtake it meanwhile. */
-  private waiting: ((failure: unknown) => void)[] | undefined;
-  private hasPublished = false;
+  /** Of a FIFO topic. It may create the topic, so the later publishes wait for it and do not overtake it. */
+  private firstPublish: Promise<unknown> | undefined;
 
   /** @internal Use `synod.topic()`. */
   constructor(requests: Requests, name: string, options: TopicOptions) {
@@ -139,25 +138,16 @@ export class Topic<Payload> {
   }
 
   private inOrder<Output>(publish: () => Promise<Output>): Promise<Output> {
-    const { waiting } = this;
-    if (waiting !== undefined)
-      return new Promise((resolve, reject) =>
-        waiting.push((failure) =>
-          mayPass(failure)
-            ? reject(new TimeoutError('The publish before this one was not answered'))
-            : resolve(publish()),
-        ),
-      );
-    if (this.hasPublished) return publish();
-    const later: ((failure: unknown) => void)[] = [];
-    const end = (failure: unknown): void => {
-      this.waiting = undefined;
-      this.hasPublished = failure === undefined;
-      for (const goOn of later) goOn(failure);
-    };
-    this.waiting = later;
+    if (this.firstPublish !== undefined)
+      return this.firstPublish.then(publish, (failure: unknown) => {
+        if (mayPass(failure)) throw new TimeoutError('The publish before this one was not answered');
+        return publish();
+      });
     const first = publish();
-    first.then(() => end(undefined), end);
+    this.firstPublish = first;
+    first.catch(() => {
+      this.firstPublish = undefined;
+    });
     return first;
   }
 
