@@ -39,8 +39,7 @@ export interface JobRulesInput {
 
 /** For each entry of SendJobs. */
 export interface SentJob {
-  /** The sender's id, or else that of the message. */
-  readonly Id: string;
+  readonly MessageId: string;
   readonly IsDuplicate?: true | undefined;
 }
 

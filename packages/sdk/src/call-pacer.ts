@@ -9,8 +9,9 @@ import { mayPass } from '@synod/client/patience.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { TimeoutError } from './errors.ts';
 
-/** The weight under way. While it is used up, each busy lane still gets an equal share of it. An operation weighs 1, and so do WEIGHT_BYTES. */
+/** The most weight under way. While it is used up, each busy lane still gets an equal share of it. */
 const WINDOW_WEIGHT = 1_024;
+/** So many bytes weigh as much as one operation. */
 const WEIGHT_BYTES = 4_096;
 
 /** Calls of one lane leave in their order. */
@@ -49,7 +50,7 @@ export class CallPacer {
 
   /**
    * Rejects with TimeoutError if the call has waited for half its timeout without an answer in its lane.
-   * @param call gets the time that it has waited so, which counts against its timeout
+   * @param call gets the time that it has waited without an answer, which counts against its timeout
    */
   run<Answer>(
     { lane: name, operations, bytes }: Pace,

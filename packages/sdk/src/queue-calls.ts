@@ -14,6 +14,7 @@ import { checkChoice, checkOptions, checkWhole, type OptionNames, toJson } from 
 import { type Cancellable, orAborted } from './cancellation.ts';
 import {
   AccessDeniedError,
+  ExhaustedError,
   InvalidError,
   mayPass,
   OutcomeUnknownError,
@@ -66,7 +67,7 @@ const CONCURRENCY_MAX = 120_000;
 const RETENTION_SECONDS_MAX = 1_209_600;
 /** The first queue of a group waits for an election. */
 const FOUNDING_MS = 10_000;
-/** These are not paced: the message's time runs, and there are no more of them than messages were received. */
+/** Calls on a received message are not paced, because its visibility timeout runs. */
 const OF_HELD_MESSAGE = /^((Change|Delete|Fail|Finish|Postpone)Message|ReportProgress)/;
 const PLAIN_SENDS = ['SendMessage', 'SendJob'];
 /** A longer message or result gains little from a burst. */
@@ -89,7 +90,7 @@ export class QueueCalls {
   private creating: Promise<void> | undefined;
   /** Whether a job with attempts of its own was sent. */
   private needsDeadLetters = false;
-  /** False after a cluster of an earlier version has refused that action. */
+  /** False after a cluster of an earlier version has refused SendJobs. */
   private hasSendJobs = true;
   /** Undefined after a member of an earlier release has refused a burst. */
   private bursts: QueueBursts | undefined = new QueueBursts({
@@ -147,7 +148,7 @@ export class QueueCalls {
     return this.requests.underWay(this.whenCreated(send, { signal }));
   }
 
-  /** Waits at a member for up to WAIT_SECONDS_MAX. Undefined: the cluster did not answer, and it is time to ask again. */
+  /** Waits at a member for up to WAIT_SECONDS_MAX. Undefined: the cluster was busy or did not answer. Ask again. */
   async poll<Output>(
     action: string,
     input: object,
@@ -158,7 +159,8 @@ export class QueueCalls {
       const waiting = { ...options, waitMs: 2 * WAIT_SECONDS_MAX * 1000, isLongPoll: true };
       return await this.call(action, { ...input, WaitTimeSeconds: WAIT_SECONDS_MAX }, waiting);
     } catch (error) {
-      if (!mayPass(error)) throw error;
+      const isBusy = error instanceof ExhaustedError && !isRefusal(error, 'OverLimit');
+      if (!isBusy && !mayPass(error)) throw error;
       await this.requests.clock.pause(POLL_RETRY_MS, options.signal);
       return undefined;
     }
@@ -175,7 +177,7 @@ export class QueueCalls {
     this.needsDeadLetters = true;
     // If that fails, the member refuses the jobs that need the queue, and they try again.
     this.creating = this.created().then(() => this.ensureDeadLetterQueue().catch(() => undefined));
-    // The calls that wait for it get the error.
+    // Avoids an unhandled rejection. The calls that wait for the queue get the error.
     this.creating.catch(() => undefined);
   }
 
@@ -225,13 +227,13 @@ export class QueueCalls {
     }
   }
 
-  /** One command costs the members a third of a burst. An invalid call has no effect, so its sends may go again by themselves. */
+  /** SendJobs costs the members a third as much as a burst. An invalid SendJobs has no effect, so its sends can go again as a burst. */
   private async sendTogether(action: string, calls: readonly BurstCall[]): Promise<BurstOutput> {
     try {
       const { Jobs } = await this.callAlone<{ Jobs: SentJob[] }>('SendJobs', {
         Entries: calls.map(({ Input }) => Input),
       });
-      return { Outputs: Jobs.map(({ Id }) => ({ MessageId: Id })) };
+      return { Outputs: Jobs };
     } catch (error) {
       if (!(error instanceof InvalidError)) throw error;
       if (isRefusal(error, 'InvalidAction') || isRefusal(error, 'UnsupportedOperation'))

@@ -117,9 +117,10 @@ export class Queue<Payload> {
   async send(data: Payload, options: SendOptions = {}): Promise<string> {
     checkOptions('send()', options, SEND_OPTIONS);
     const input = jobInput(this.calls, data, options);
-    if (input.Rules !== undefined || input.Replace) return (await this.sendOne(input, options)).Id;
     const action = input.Id === undefined ? 'SendMessage' : 'SendJob';
-    const { MessageId } = await this.calls.write<{ MessageId: string }>(action, input, options);
+    const { MessageId } = await (input.Rules !== undefined || input.Replace
+      ? this.sendOne(input, options)
+      : this.calls.write<SentJob>(action, input, options));
     return input.Id ?? MessageId;
   }
 

@@ -50,7 +50,7 @@ export class Requests {
   readonly running = new Set<Stoppable>();
   /** The calls that began since the last `callsEnded`, without those that wait by design. */
   private calls = new CallCount();
-  /** Two, because a flood into many queues would leave the few lanes of keys a tiny share. */
+  /** Keys have their own pacer. Otherwise a flood into many queues would leave them a tiny share. */
   private readonly pacers: { readonly ofKeys: CallPacer; readonly ofQueues: CallPacer };
   /** Fires when `close()` is called. Nothing begins by itself after that. */
   readonly stopping: AbortSignal;

@@ -47,7 +47,7 @@ const SINCE = ['taken', 'repeated', 'changed', 'failed'] as const;
 const HAS_STORY = 128;
 /** Another bit there, from SHARED_ROWS_VERSION on. The short story follows that byte. */
 const HAS_SHORT_STORY = 64;
-/** A third one, from JOB_RULES_VERSION on. */
+/** A third bit there, from JOB_RULES_VERSION on. */
 const HAS_SUCCESSOR = 32;
 
 /** Written out, because a table of fields would take several times as long for each message. */

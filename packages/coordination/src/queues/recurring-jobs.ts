@@ -90,15 +90,11 @@ export class RecurringJobs {
     return { ...present(this.get(queue, id), 'a date has its recurring job'), queue };
   }
 
-  /** An application may set its recurring jobs at each start. That must neither skip a due time nor repeat one. It mends a misdated job. */
+  /** An application may set its recurring jobs at each start. So the same schedule keeps its due time, unless it is misdated. */
   set(queue: number, given: Omit<Recurrence, 'stamp'>, stamp: number): void {
     const before = this.remove(queue, given.job.id);
     const goesOn = before?.schedule === given.schedule && before.job.sentMs <= given.job.sentMs + CATCH_UP_MS;
-    this.put(queue, {
-      ...given,
-      dueMs: goesOn ? before.dueMs : given.dueMs,
-      stamp,
-    });
+    this.put(queue, { ...given, dueMs: goesOn ? before.dueMs : given.dueMs, stamp });
   }
 
   /** Moves a recurring job on to its next due time. @returns false if the run is void */

@@ -13,11 +13,13 @@ const WARNING_SHARE = 0.75;
 const RETENTION_MS_MIN = 86_400_000;
 const FINDINGS_MAX = 5;
 
-/** How much of its retention the oldest message has used, from 0 to 1. It is 0 for dead letters and for a short retention. */
+/** How much of its retention the oldest message has used, from 0 to 1. It is 0 for a short retention, and for a part with only dead letters. */
 export function retentionUsed(part: QueuePart, { state }: QueueGroup): number {
   const { retentionMs } = part.facts.settings;
-  const ageMs = state.store.clock.nowMs - part.oldestBirthMs;
-  return retentionMs >= RETENTION_MS_MIN && ageMs > 0 && part.oldest?.source === 0 ? ageMs / retentionMs : 0;
+  const { ready, inFlight } = part.counts;
+  const deadLetters = [...part.deadLetters.values()].reduce((sum, count) => sum + count, 0);
+  if (retentionMs < RETENTION_MS_MIN || ready + inFlight <= deadLetters) return 0;
+  return Math.max(0, state.store.clock.nowMs - part.oldestBirthMs) / retentionMs;
 }
 
 /** For the groups that this member leads. */

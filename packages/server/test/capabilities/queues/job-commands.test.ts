@@ -26,7 +26,10 @@ test('a job is sent with rules, replaced, listed and limited, and a duplicate is
   for (const name of ['work', 'work-dead']) await said(`create ${name}`);
   assert.deepEqual(await synod('queue send work old --id a'), { code: 0, stdout: 'a\n', stderr: '' });
   assert.match((await synod('queue send work again --id a')).stderr, /duplicate/);
-  assert.match(await said('send work again --id a -w json'), /^\{"MessageId":"[^"]+"\}\n$/);
+  assert.match(
+    await said('send work again --id a -w json'),
+    /^\{"MessageId":"[^"]+","IsDuplicate":true\}\n$/,
+  );
   await said('send work \u202enew --id a --replace --attempts 3 --backoff 10,5m --job-timeout 1h');
   assert.match(
     await said('job work a'),

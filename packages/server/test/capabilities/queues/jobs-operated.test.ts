@@ -1,8 +1,10 @@
 /** Jobs as an operator meets them: in health, in the metrics, and after a restore. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { STATUS } from '@synod/network/grpc/status.ts';
 import { until } from '@synod/network/test/until.ts';
 import { connect } from '@synod/sdk';
+import { type OwnCall, OwnCallError } from '../../../src/host/own-calls.ts';
 import { backUp, restoredCluster, temporaryDirectory } from '../../backup/test-backups.ts';
 import { ANY_PORT, queueMember } from './queue-member.ts';
 
@@ -26,6 +28,37 @@ test('health and a metric warn a day before a waiting job is deleted, and the re
   const [, remedy] = /`synod (queue set mail .*?)`/s.exec((await command('health')).stdout)!;
   await command(remedy!);
   assert.deepEqual(await warnings(), []);
+});
+
+test('an older dead letter does not hide the warning for the jobs of its queue', async (context) => {
+  const { endpoint, synod: command, pass } = await queueMember(context);
+  await using synod = await connect(endpoint);
+  await synod.queue('slow').counts();
+  const fast = synod.queue('fast', { attempts: 1, deadLetterQueue: 'slow' });
+  await fast.send(1);
+  await (await fast.receive())[0]!.fail('no');
+  await synod.queue('slow').send(2);
+  await pass(1);
+  await pass(3 * DAY_SECONDS + 60);
+  assert.match((await command('health')).stdout, /The queue slow deletes its oldest message/);
+});
+
+test('a follower and a wait for a result go on after a busy member has refused them', async (context) => {
+  const { endpoint, host } = await queueMember(context);
+  await using synod = await connect(endpoint);
+  const queue = synod.queue('mail');
+  const events = await queue.events();
+  await queue.send(1, { id: 'a' });
+  const serve = host.calls.call.bind(host.calls);
+  const toRefuse = new Set(['GetJob', 'GetJobEvents']);
+  context.mock.method(host.calls, 'call', (call: OwnCall) =>
+    toRefuse.delete(call.action)
+      ? Promise.reject(new OwnCallError(STATUS.resourceExhausted, 'RequestThrottled: Too many requests.'))
+      : serve(call),
+  );
+  await queue.work(() => 'sent');
+  const [result, { value: event }] = await Promise.all([queue.result('a'), events.next()]);
+  assert.deepEqual([result, event.kind, toRefuse.size], ['sent', 'done', 0]);
 });
 
 test('a restore has the recurring jobs, the rules of a job, its replacement, and the limit', async (context) => {

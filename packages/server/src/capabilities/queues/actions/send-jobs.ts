@@ -68,7 +68,7 @@ export const sendJobs = singleAction('write', async (call, queue) => {
   const entries =
     placesBeside(broker, queue).length === 0
       ? read
-      : await Promise.all(read.map((entry) => checked(broker, queue, entry)));
+      : await Promise.all(read.map((entry) => markedIfElsewhere(broker, queue, entry)));
   const duplicates = new Map<Entry | undefined, string | undefined>();
   const parts = Map.groupBy(entries, ({ job }) =>
     entranceOf(queue, job.id === '' ? ids : job.message.content),
@@ -84,17 +84,13 @@ export const sendJobs = singleAction('write', async (call, queue) => {
   );
   const Jobs = entries.map((entry): SentJob => {
     const firstId = duplicates.get(entry);
-    return {
-      Id:
-        entry.job.id ||
-        messageIdOf(firstId === undefined ? entry.job.message.content : Buffer.from(firstId, 'latin1')),
-      IsDuplicate: duplicates.has(entry) || undefined,
-    };
+    const id = firstId === undefined ? entry.job.message.content : Buffer.from(firstId, 'latin1');
+    return { MessageId: messageIdOf(id), IsDuplicate: duplicates.has(entry) || undefined };
   });
   return [{ Jobs }];
 });
 
-/** Without its rules. @throws SqsError */
+/** Reads all of a job but its rules. @throws SqsError */
 export function readJob(
   call: ActionCall,
   queue: DefinedQueue,
@@ -195,7 +191,7 @@ async function removeDeadLetter(
       });
 }
 
-async function checked(broker: QueueBroker, queue: DefinedQueue, entry: Entry): Promise<Entry> {
+async function markedIfElsewhere(broker: QueueBroker, queue: DefinedQueue, entry: Entry): Promise<Entry> {
   const { job, mode } = entry;
   return mode === 'add' && job.id !== '' && (await isElsewhere(broker, queue, job.id))
     ? { job, mode: 'duplicate' }

@@ -2,6 +2,7 @@
 
 import { addAbortListener } from 'node:events';
 import { CallFailure } from '@synod/client/call-failure.ts';
+import { mayPass } from '@synod/client/patience.ts';
 import type { AnsweredEvent, AnsweredEvents } from '@synod/client/queue-messages.ts';
 import { STATUS } from '@synod/network/grpc/status.ts';
 import { sleep } from '@synod/runtime/time/waiting.ts';
@@ -14,7 +15,6 @@ import { callQueues, oneLine } from './queue-call.ts';
 /** A call that moves to another member begins its wait again. */
 const POLL_MS = 2 * WAIT_SECONDS.max * 1000;
 const RETRY_MS = 1_000;
-const PASSING: readonly number[] = [STATUS.unavailable, STATUS.deadlineExceeded, STATUS.resourceExhausted];
 
 export const queueEvents = clientCommand({
   usage: '<name>',
@@ -47,17 +47,15 @@ async function follow(context: CommandContext, QueueUrl: string): Promise<void> 
       NextToken = answer.NextToken;
       hasWarned = false;
     } catch (error) {
-      if (terminal.interrupted.aborted || !mayPass(error)) throw error;
+      if (terminal.interrupted.aborted || !(mayPass(error) || isBusy(error))) throw error;
       if (!hasWarned) terminal.error(`Warning: trying again after this error: ${error.message}\n`);
       hasWarned = true;
       await sleep(RETRY_MS, terminal.interrupted);
     }
 }
 
-function mayPass(error: unknown): error is CallFailure {
-  return (
-    error instanceof CallFailure && (error.kind === 'unreachable' || PASSING.includes(error.status.code))
-  );
+function isBusy(error: unknown): error is CallFailure {
+  return error instanceof CallFailure && error.status.code === STATUS.resourceExhausted;
 }
 
 function lineOf({ Kind, Id, Attempt, Text }: AnsweredEvent): string {

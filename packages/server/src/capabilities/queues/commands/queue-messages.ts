@@ -61,14 +61,14 @@ export const queueSend = clientCommand({
     });
     const Id = flags.id || undefined;
     const hasNewOption = flags.replace || Rules !== undefined;
-    // Only SendJobs tells of a duplicate, but it lacks the MessageId that scripts read from the JSON.
-    if (hasNewOption || (Id && context.globals['write-out'] !== 'json'))
+    // Only SendJobs tells of a duplicate. An earlier release lacks it.
+    if (hasNewOption || Id)
       try {
         const Entries = [{ ...input, Id, Replace: flags.replace, Rules }];
         const [job] = (await callQueues<{ Jobs: [SentJob] }>(context, 'SendJobs', { QueueUrl, Entries }))
           .Jobs;
         if (job.IsDuplicate) terminal.error('Warning: this is a duplicate, so the send had no effect\n');
-        return report(context, job, [job.Id]);
+        return report(context, job, [Id ?? job.MessageId]);
       } catch (error) {
         if (hasNewOption || !isTooNew(error)) throw error;
       }
