@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. They expect all members and observers of one cluster in a job whose name contains "synod".
-# docs/operate/operations.md says how to use them.
+# docs/operate/monitoring.md says how to use them.
 groups:
   - name: synod
     rules:

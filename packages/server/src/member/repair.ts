@@ -167,6 +167,6 @@ function otherUrls({ memberId, acquaintances }: MemberIdentity, { config, member
 
 export function refusal(damage: Damage, reason: string): StartFailure {
   return new StartFailure(
-    `${damage.message} This member cannot repair itself: ${reason}. Its files are kept. If no healthy majority is left, see "Damaged files" in docs/operate/operations.md.`,
+    `${damage.message} This member cannot repair itself: ${reason}. Its files are kept. If no healthy majority is left, see docs/operate/repair.md#damaged-files.`,
   );
 }

@@ -81,7 +81,7 @@ test('an unusable file is reported with its flag and a remedy', () => {
 
 test('the certificates of the manual and of a rotated CA pass the strict verification of Python 3.13', () => {
   const run = (script: string) => execFileSync('bash', ['-ec', script], { cwd: directory, stdio: 'pipe' });
-  const page = readFileSync(new URL('../../../../../docs/operate/operations.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../../../docs/operate/deployment.md', import.meta.url), 'utf8');
   run(/^for ca in[^`]+/m.exec(page)![0]);
   run('openssl verify -x509_strict -CAfile ca.pem m1.pem root.pem');
   run('openssl verify -x509_strict -CAfile peer-ca.pem m1-peer.pem');
