@@ -57,6 +57,7 @@ const PLACES: Readonly<Record<string, readonly [source: string, built: string]>>
   'run-tasks.ts': ['./worker.ts', './sim-worker.js'],
   'worker-process.ts': ['../../member-worker.ts', './member-worker.js'],
   'page-files.ts': ['../../../../../dashboard/', './dashboard/'],
+  'main-help.ts': ['../../../../docs', '../docs'],
   'release-version.ts': ['../../../package.json', '../package.json'],
 };
 
@@ -190,6 +191,7 @@ export async function bundleForClone(directory: string): Promise<void> {
   await bundleServer(join(directory, 'dist')).finally(stop);
   copyFileSync(join(root, 'package.json'), join(directory, 'package.json'));
   symlinkSync(join(root, 'packages/dashboard'), join(directory, 'dist/dashboard'));
+  symlinkSync(join(root, 'docs'), join(directory, 'docs'));
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

@@ -10,7 +10,7 @@ import { declarePackageTypes } from './declarations.ts';
 
 interface Part {
   readonly description: string;
-  /** The folder in packages/ whose dependencies the package has. */
+  /** The folder in packages/ whose dependencies and README the package has. */
   readonly workspace: string;
   /** Entry point → source. Each has a name that `synod` has too. */
   readonly libraries: Readonly<Record<string, string>>;
@@ -67,4 +67,5 @@ await part.bundle(join(home, 'dist'));
 declarePackageTypes(part.libraries, join(home, 'dist'));
 writeFileSync(join(home, 'package.json'), `${JSON.stringify(partManifest(name, part), undefined, 2)}\n`);
 copyFileSync(join(root, 'LICENSE'), join(home, 'LICENSE'));
+copyFileSync(join(root, 'packages', part.workspace, 'README.md'), join(home, 'README.md'));
 process.exitCode = spawnSync('npm', ['pack', home, ...packArguments], { stdio: 'inherit' }).status ?? 1;

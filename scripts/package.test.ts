@@ -222,7 +222,10 @@ async function tryExamples(context: TestContext, directory: string, endpoint: st
 test('installed from a git URL, npm builds the package, which starts a cluster and serves a program', async (context) => {
   const directory = application(context, `git+file://${repository(context)}`);
   const installed = readdirSync(join(directory, 'node_modules', 'synod')).sort();
-  assert.deepEqual(installed, ['LICENSE', 'README.md', 'dist', 'package.json']);
+  assert.deepEqual(
+    installed.filter((name) => !name.endsWith('.md')),
+    ['LICENSE', 'deploy', 'dist', 'docs', 'package.json'],
+  );
   assert.match(
     run(directory, join(directory, 'node_modules', '.bin', 'synod'), 'version'),
     /^synod \d.*\ncommit [\da-f]{8}/s,

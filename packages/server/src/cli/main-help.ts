@@ -1,4 +1,5 @@
 /** `synod --help`, which names every command on one screen, and `synod help --all`, which describes each. */
+import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { CAPABILITIES } from '../capabilities/list.ts';
 import { definitions } from '../terminal/process/help-layout.ts';
@@ -72,6 +73,8 @@ ${indented([
   ['synod help backup create', 'a command’s options and examples; --help works too'],
   ['synod help --all', 'every command and subcommand, one a line'],
 ])}
+
+The manual: ${fileURLToPath(new URL('../../../../docs', import.meta.url))}
 `;
 }
 
