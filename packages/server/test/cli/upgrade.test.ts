@@ -8,7 +8,7 @@ import { versionOfRelease } from '@synod/dashboard/glance/upgrade.ts';
 import type { HealthFinding, HealthVerdict } from '@synod/dashboard/glance/verdict.ts';
 import { releaseVersion } from '../../src/base/release/release-version.ts';
 import { ReleaseSwitch } from '../../src/cli/upgrade/release-switch.ts';
-import { SystemdUnit } from '../../src/cli/upgrade/systemd-unit.ts';
+import { isSameProgram, SystemdUnit } from '../../src/cli/upgrade/systemd-unit.ts';
 import { stateSentences } from '../../src/cli/upgrade/trial-commands.ts';
 import { lossOf, type UpgradedMember } from '../../src/cli/upgrade/upgraded-member.ts';
 import { run } from './synod-process.ts';
@@ -88,6 +88,29 @@ test('a rollback follows the note only where the upgrade has come', onLinux, asy
   const { code, stdout } = await rollback('0.9.0');
   assert.match(`${code} ${stdout}`, /^0 The agent runs release 0.9.0 already.*restart synod-agent.service/);
   assert.match((await rollback(releaseVersion())).stderr, /^Restarting .* with release 0.8.0/);
+});
+
+test("a rollback to an archive's bin/synod takes the Node of that archive", onLinux, async (t) => {
+  const units = runningUnit(t, 'synod-agent.service', releaseVersion());
+  const files = {
+    'bin/synod': '#!/bin/sh',
+    'dist/synod.js': '',
+    'node/bin/node': `#!/bin/sh\necho '{"synod":"0.7.0"}'`,
+  };
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(join(units, 'old', path, '..'), { recursive: true });
+    writeFileSync(join(units, 'old', path), text, { mode: 0o755 });
+  }
+  const { stderr } = await run(t, [
+    'upgrade',
+    'rollback',
+    `--unit-dir=${units}`,
+    `--to=${units}/old/bin/synod`,
+  ]);
+  assert.match(stderr, /^Restarting .* with release 0.7.0/);
+  const { program } = SystemdUnit.open(units, 'synod-agent.service')!;
+  assert.deepEqual(program, [`${units}/old/node/bin/node`, `${units}/old/dist/synod.js`]);
+  assert.ok(isSameProgram(program, [`${units}/old/bin/synod`]));
 });
 
 test('an observer restarts if its program was replaced after its start', onLinux, async (t) => {

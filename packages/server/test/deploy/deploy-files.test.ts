@@ -118,10 +118,8 @@ test('systemd: the three environments form one cluster', () => {
 });
 
 test('systemd: the unit starts a member in its own directory, and does not restart a removed member', () => {
-  assert.deepEqual(settingOf(UNIT, 'ExecStart'), [
-    '/usr/bin/node /opt/synod/packages/server/src/synod.js start',
-  ]);
-  assert.ok(existsSync(new URL('packages/server/src/synod.js', root)));
+  assert.deepEqual(settingOf(UNIT, 'ExecStart'), ['/opt/synod/bin/synod start']);
+  assert.ok(existsSync(new URL('bin/synod', root)), 'the unit also runs a clone');
   assert.deepEqual(settingOf(UNIT, 'Environment'), [
     `ETCD_DATA_DIR=%S/${settingOf(UNIT, 'StateDirectory')[0]}/data`,
     `NODE_COMPILE_CACHE=%C/${settingOf(UNIT, 'CacheDirectory')[0]}`,

@@ -1,5 +1,5 @@
 /** `synod upgrade apply` and `synod upgrade rollback`. */
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { parseEnv } from 'node:util';
 import { EtcdClient } from '@synod/client/etcd-client.ts';
 import { ConfigFailure } from '../../base/flags/config-problem.ts';
@@ -68,7 +68,7 @@ export const upgradeRollback = clientCommand({
 async function rollbackTarget(unit: SystemdUnit, to: string): Promise<Program> {
   if (to !== '' && !existsSync(to)) throw badArguments(`--to ${to} does not exist`);
   if (to !== '')
-    return [...(unit.program.length > 1 ? unit.program.slice(0, -1) : [process.execPath]), realpathSync(to)];
+    return withoutLinks([...(unit.program.length > 1 ? unit.program.slice(0, -1) : [process.execPath]), to]);
   // A release that does not run is a reason to go back.
   const release = await releaseOfProgram(unit.program).catch(() => releaseVersion());
   // The upgrade has not reached this machine. A note is from the upgrade before.

@@ -118,10 +118,14 @@ export class SystemdUnit {
   }
 }
 
-/** A link such as /opt/synod may lead to another release later. */
+/** A link such as /opt/synod may lead to another release later. An archive's `bin/synod` is a script, and stands for what it runs. */
 export function withoutLinks(program: Program): Program {
-  const file = program.at(-1)!;
-  return program.with(-1, existsSync(file) ? realpathSync(file) : file);
+  if (!existsSync(program.at(-1)!)) return program;
+  const file = realpathSync(program.at(-1)!);
+  const node = join(file, '../../node/bin/node');
+  return file.endsWith('/bin/synod') && existsSync(node)
+    ? [node, ...program.slice(1, -1), join(file, '../../dist/synod.js')]
+    : program.with(-1, file);
 }
 
 export function isSameProgram(one: Program, other: Program): boolean {
