@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
+import { reportCoverage, startCoverage } from './coverage.ts';
 import { type FileResult, runTestFiles } from './test-process.ts';
 import { protocolOf, recordDurations, selectedFiles, testProcesses } from './test-selection.ts';
 import { FILE_KINDS, type FileKind, isLong, isPure, ROOT } from './test-tiers.ts';
@@ -30,6 +31,7 @@ const command = new Command('npm test --')
   .option('--no-pure', 'only the other packages')
   .option('--one-protocol', 'run each file of real clusters on the protocol that its name chooses')
   .option('--verbose', 'print every test')
+  .option('--coverage', 'report which lines the tests and their members ran')
   .option('--record', 'save the durations, by which later runs start the slowest files first')
   .addOption(new Option('--no-long').hideHelp())
   .addOption(new Option('--no-verbose').hideHelp())
@@ -39,6 +41,7 @@ const flags = command.opts<{
   pure?: boolean;
   oneProtocol?: true;
   verbose?: boolean;
+  coverage?: true;
   record?: true;
 }>();
 const words = command.args;
@@ -56,6 +59,7 @@ if (Number.parseInt(process.versions.node, 10) < 24)
 // Most files load the same several hundred modules. Compiling them each time would take a third of the run.
 process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, 'node_modules', '.cache', 'tests');
 process.chdir(ROOT);
+if (flags.coverage) startCoverage();
 process.env['SYNOD_TEST_SEED'] ??= String(seedOfCommit());
 // Every running process has its own listeners for signals and errors.
 process.setMaxListeners(0);
@@ -78,9 +82,11 @@ const progress = setInterval(showProgress, PROGRESS_EVERY_MS);
 await Promise.all(Array.from({ length: PROCESSES_AT_ONCE }, runWaiting));
 clearInterval(progress);
 if (flags.record) recordDurations(new Map(results.map(({ file, seconds }) => [file, seconds])));
+const isReported = !flags.coverage || reportCoverage();
 printSummary();
+const hasPassed = isReported && results.every(({ failures }) => failures.length === 0);
 // A process that hung may have left children, which hold its pipes open.
-process.stdout.write('', () => process.exit(results.some(({ failures }) => failures.length > 0) ? 1 : 0));
+process.stdout.write('', () => process.exit(hasPassed ? 0 : 1));
 
 function whyUnmatched(word: string): string {
   const kinds = FILE_KINDS.filter((kind) => selectedFiles({ words: [word], kind }).length > 0);
