@@ -1,13 +1,12 @@
 /**
- * `npm run reference`: writes docs/reference/*.md from the types and comments of the package's entry points. With `--check` it writes
- * nothing, and fails if a page is not up to date.
+ * `npm run reference`: writes a page in docs/reference for each entry point of the package, from its types and comments. The text after
+ * `@example` becomes a block of code. With `--check` it writes nothing, and fails if a page is not up to date.
  */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import {
   isClassDeclaration,
-  isConstructorDeclaration,
   isExpressionWithTypeArguments,
   isInterfaceDeclaration,
   isPropertyDeclaration,
@@ -33,6 +32,16 @@ const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const pages = join(root, 'docs', 'reference');
 /** Below node_modules, so that the types of libraries are found. */
 const scratch = join(root, 'node_modules', '.cache', 'reference');
+
+/** The pages that introduce each entry point. */
+const GUIDES: Readonly<Record<string, string>> = {
+  synod: '[Client library](../use/sdk.md)',
+  consensus: '[State of your own](../use/replicated-state.md)',
+  cores: '[The consensus cores](../use/cores.md)',
+  embedded: '[A member inside your application](../use/embedded.md)',
+  testing:
+    '[Tests with a simulated cluster](../use/testing.md) and [Test a replicated machine](../use/replicated-testing.md)',
+};
 
 /** A documented name: an export, or a type that one needs. */
 interface Entry {
@@ -91,7 +100,8 @@ class Page {
     const sections = subjects.flatMap(({ entries }) => entries.map((one) => this.section(one)));
     return `# Reference: \`${this.name === 'synod' ? 'synod' : `synod/${this.name}`}\`
 
-Made from the types and comments in the source by \`npm run reference\`. All properties are read-only.
+For an introduction, see ${GUIDES[this.name]}.
+\`npm run reference\` makes this page from the types and comments in the source. All properties are read-only.
 
 | subject | names |
 |---|---|
@@ -154,13 +164,13 @@ ${sections.join('\n\n')}
         .map((type) => oneLine(type.getText()))
         .filter((type) => !/^(Async|Error$)/.test(type))
         .map((type) => `\`${type}\``);
-      const inherited = parents.length === 0 ? '' : ` Also has what ${parents.join(' and ')} has.`;
+      const inherited = parents.length === 0 ? '' : ` Extends ${parents.join(' and ')}.`;
       lines.push(`${this.comment(first)}${inherited}`.trim(), '', ...this.members(first.members, ''));
     } else if (isVariableDeclaration(first) && first.type !== undefined && isTypeLiteralNode(first.type)) {
       lines.push(this.comment(first), '', ...this.members(first.type.members, ''));
     } else {
       const text = declarations.map((node) => declared(node.getText()));
-      lines.push('```ts', ...text, '```', '', this.comment(first));
+      lines.push('```ts', ...text, '```', '', this.comment(first), ...this.examples(first, ''));
     }
     return lines
       .join('\n')
@@ -169,13 +179,8 @@ ${sections.join('\n\n')}
   }
 
   private members(members: NodeArray<Node>, indent: string): string[] {
-    return [...members].flatMap((member) => {
+    return withoutClutter([...members]).flatMap((member) => {
       const text = oneLine(member.getText());
-      if (
-        /^(private|protected) /.test(text) ||
-        (isConstructorDeclaration(member) && text === 'constructor();')
-      )
-        return [];
       const isProperty = isPropertyDeclaration(member) || isPropertySignatureDeclaration(member);
       const inner = isProperty && member.type !== undefined && isTypeLiteralNode(member.type);
       const comment =
@@ -184,22 +189,55 @@ ${sections.join('\n\n')}
       return [
         `${indent}- \`${withoutNoise(signature)}\`${comment === '' ? '' : '\\'}`,
         ...(comment === '' ? [] : [`${indent}  ${comment}`]),
+        ...this.examples(member, `${indent}  `),
         ...(inner ? this.members((member.type as { members: NodeArray<Node> }).members, `${indent}  `) : []),
       ];
     });
   }
 
-  /** The comment of a declaration, with what it throws. */
+  /** The comment of a declaration, with what it returns and throws. */
   private comment(node: Node): string {
-    const name = (node as { readonly name?: Node }).name;
-    const symbol = this.checker.getSymbolAtLocation(name ?? node);
+    const symbol = this.symbolOf(node);
     if (symbol === undefined) return '';
-    const throws = this.checker
-      .getJsDocTagsOfSymbol(symbol)
-      .filter((tag) => tag.name === 'throws')
-      .map(({ text = '' }) => `Throws ${oneLine(text)}.`);
-    return [oneLine(this.checker.getDocumentationCommentOfSymbol(symbol)), ...throws].join(' ').trim();
+    return [
+      oneLine(this.checker.getDocumentationCommentOfSymbol(symbol)),
+      ...this.tags(node, 'returns').map((text) => `Returns ${oneLine(text)}.`),
+      ...this.tags(node, 'throws').map((text) => `Throws ${oneLine(text)}.`),
+    ]
+      .join(' ')
+      .trim();
   }
+
+  /** The lines of a block of code for each example. */
+  private examples(node: Node, indent: string): string[] {
+    return this.tags(node, 'example').flatMap((code) => [
+      '',
+      ...['```ts', ...code.trim().split('\n'), '```'].map((line) => `${indent}${line}`.trimEnd()),
+      '',
+    ]);
+  }
+
+  /** The text of each tag with this name in the comment of a declaration. */
+  private tags(node: Node, name: string): string[] {
+    const symbol = this.symbolOf(node);
+    const tags = symbol === undefined ? [] : this.checker.getJsDocTagsOfSymbol(symbol);
+    return tags.filter((tag) => tag.name === name).map(({ text = '' }) => text);
+  }
+
+  private symbolOf(node: Node): TypeSymbol | undefined {
+    return this.checker.getSymbolAtLocation((node as { readonly name?: Node }).name ?? node);
+  }
+}
+
+/** Leaves out private members, an error's `name`, and an overload such as `close()` beside `close(options?)`. */
+function withoutClutter(members: readonly Node[]): Node[] {
+  const texts = members.map((member) => oneLine(member.getText()));
+  return members.filter((member) => {
+    const text = oneLine(member.getText());
+    const [, bare] = /^(\w+)\(\):/.exec(text) ?? [];
+    if (bare !== undefined && texts.some((other) => other.startsWith(`${bare}(options?`))) return false;
+    return !isPrivate(member) && !/^(#private;|constructor\(\);|readonly name = )/.test(text);
+  });
 }
 
 function keyOf({ name, declarations }: Entry): string {

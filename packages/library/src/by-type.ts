@@ -7,6 +7,12 @@ import type { AskOptions, SubmitOptions } from './machine-member.ts';
 /**
  * Makes a machine's `apply` or `read`. It calls the handler that the field `type` names, and throws InvalidError if there is none.
  * A handler of `read` gets no context.
+ * @example
+ * const notes: string[] = [];
+ * const apply = byType({
+ *   add: ({ text }: { text: string }) => notes.push(text), // `submit` resolves with a number
+ *   stamp: (_, { time }) => new Date(time), // `submit` resolves with a Date
+ * });
  */
 export function byType<Handlers extends HandlersByType>(handlers: Handlers): CallByType<Handlers> {
   const table = new Map(Object.entries(handlers));

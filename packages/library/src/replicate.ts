@@ -42,6 +42,21 @@ export type { ClassCodec, CyclicClassCodec, ValueClass, ValueClasses } from './v
 /**
  * Opens this member of a replicated state. Resolves when it has its data and takes part; commands wait for a majority.
  * @throws InvalidError if the options do not fit together, or do not fit the data directory or the cluster
+ * @example
+ * let total = 0;
+ * const counter = await replicate(
+ *   {
+ *     apply: (amount: number) => (total += amount),
+ *     read: (_query: 'total') => total,
+ *     save: () => total,
+ *     load: (saved: number) => void (total = saved),
+ *   },
+ *   // For a cluster, list three members, and run this in three processes.
+ *   { dataDirectory: './counter', name: 'a', peers: { a: 'http://127.0.0.1:7001' } },
+ * );
+ * await counter.submit(5);
+ * console.log(await counter.ask('total'));
+ * await counter.close();
  */
 export async function replicate<Command, Result, Query, Answer, Saved, Results = unknown, Answers = unknown>(
   machine:

@@ -19,9 +19,14 @@ const KEEPALIVE_MS = 10_000;
 const NAMES = { endpoints: '`endpoints`', cacert: '`tls.ca`', cert: '`tls.cert`', key: '`tls.key`' } as const;
 
 /**
- * `connect('http://host:2379')`, or with several endpoints, or with options. Without arguments, or with options that leave out
- * `endpoints`, follows a sourced file of credentials, or else connects to a member on this machine.
+ * Connects to a cluster. Takes one endpoint, a list of endpoints, or options. Without endpoints, it uses the credentials file that is
+ * loaded into the environment, or else a member on this machine.
  * @throws SynodError if no member can be reached or the user cannot sign in
+ * @example
+ * const synod = await connect(['10.0.0.1:2379', '10.0.0.2:2379', '10.0.0.3:2379']);
+ * await synod.put('greeting', 'hello');
+ * console.log((await synod.get('greeting'))?.value);
+ * await synod.close();
  */
 export async function connect(
   ...given: [] | [endpoints: string | readonly string[]] | [options: ConnectOptions]

@@ -4,7 +4,7 @@ import { checkOptions } from './argument-checks.ts';
 import { InvalidError } from './errors.ts';
 import { type Data, isData, toWire } from './text.ts';
 
-/** `to` is exclusive. */
+/** The keys with a prefix, or those of a range. `to` is exclusive. Without `to`, the range has no end. */
 export type Keys =
   | { readonly prefix: Data }
   | { readonly from: Data; readonly to: Data }

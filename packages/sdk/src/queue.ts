@@ -194,7 +194,14 @@ export class Queue<Payload> {
     return Job && jobOf(Job, this.calls.options);
   }
 
-  /** Waits for the result of a job that was sent with an `id`, also through outages. Rejects with JobFailedError if it fails for good. */
+  /**
+   * Waits for the result of a job that was sent with an `id`, also through outages. Rejects with JobFailedError if it fails for good.
+   * @example
+   * const squares = synod.queue<number>('squares');
+   * await squares.work(({ data }) => data * data);
+   * await squares.send(7, { id: 'seven' });
+   * console.log(await squares.result<number>('seven')); // 49
+   */
   async result<Result = unknown>(id: string, { signal }: Cancellable = {}): Promise<Result> {
     checkJobId(id);
     for (;;) {

@@ -48,7 +48,11 @@ export class Synod implements AsyncDisposable {
     return get(this.requests, key, options);
   }
 
-  /** Entries in key order, fetched page by page and all from one revision: `for await (const entry of …)`. */
+  /**
+   * Entries in key order, fetched page by page and all from one revision.
+   * @example
+   * for await (const entry of synod.list({ prefix: 'users/' })) console.log(entry.key, entry.value);
+   */
   list(keys: Keys, options: ListOptions = {}): AsyncGenerator<StoredValue> {
     return list(this.requests, keys, options);
   }
@@ -69,8 +73,14 @@ export class Synod implements AsyncDisposable {
   }
 
   /**
-   * Checks conditions and runs operations atomically:
-   * `transaction({ if: [when('a').value('1')], do: [op.put('a', '2')], else: [op.get('a')] })`.
+   * Checks conditions and runs operations atomically.
+   * @example
+   * const claim = await synod.transaction({
+   *   if: [when('owner').isMissing()],
+   *   do: [op.put('owner', 'ann')],
+   *   else: [op.get('owner')],
+   * });
+   * if (!claim.succeeded) console.log('taken by', claim.results[0]?.value);
    */
   transaction<const Do extends Operations = [], const Else extends Operations = []>(
     transaction: Transaction<Do, Else>,
@@ -79,7 +89,13 @@ export class Synod implements AsyncDisposable {
     return transact(this.requests, transaction, options);
   }
 
-  /** Changes as they happen: `for await (const change of synod.watch({ prefix: 'jobs/' }))`. */
+  /**
+   * Changes as they happen. After a lost connection, the watch resumes without gaps or duplicates.
+   * @example
+   * for await (const change of synod.watch({ prefix: 'jobs/' })) {
+   *   console.log(change.kind, change.key, change.entry?.value);
+   * }
+   */
   watch(keys: Data | Keys, options: WatchOptions = {}): Watch {
     return new Watch(this.requests, keys, options);
   }
@@ -89,12 +105,23 @@ export class Synod implements AsyncDisposable {
     return history(this.requests, keys, options);
   }
 
-  /** An in-memory copy of these keys that stays up to date. */
+  /**
+   * An in-memory copy of these keys that stays up to date.
+   * @example
+   * const flags = await synod.cache({ prefix: 'flags/' });
+   * console.log(flags.get('flags/dark-mode')?.value);
+   */
   cache(keys: Keys, options: Cancellable = {}): Promise<Cache> {
     return Cache.open(this.requests, keys, options);
   }
 
-  /** A lease that is renewed until it is released. Keys attached to it are deleted when it ends. */
+  /**
+   * A lease that is renewed until it is released. Keys attached to it are deleted when it ends.
+   * @example
+   * const lease = await synod.lease({ ttlSeconds: 10 });
+   * await synod.put('online/ann', 'yes', { lease });
+   * await lease.release(); // deletes the key
+   */
   async lease(options: LeaseOptions = {}): Promise<Lease> {
     checkOptions('lease()', options, LEASE_OPTIONS);
     return await this.leases.grant(options);
@@ -105,7 +132,14 @@ export class Synod implements AsyncDisposable {
     return this.locks.exclusive(name, options);
   }
 
-  /** Runs the work with the lock held, then always releases it. Rejects if the caller already runs with this lock held. */
+  /**
+   * Runs the work with the lock held, then always releases it. Rejects if the caller already runs with this lock held.
+   * @example
+   * await synod.withLock('deploy', async (lock) => {
+   *   // The write takes effect only while the lock is held.
+   *   await synod.transaction({ if: [lock.held], do: [op.put('release', '42')] });
+   * });
+   */
   withLock<Result>(
     name: string,
     work: (lock: Lock) => Result | Promise<Result>,
@@ -135,7 +169,13 @@ export class Synod implements AsyncDisposable {
     return await passBarrier({ requests: this.requests, leases: this.leases }, name, options);
   }
 
-  /** Campaigns repeatedly and yields each term won: `for await (const term of synod.lead('scheduler')) await work(term.signal)`. */
+  /**
+   * Campaigns repeatedly, and yields each term that it wins.
+   * @example
+   * for await (const term of synod.lead('scheduler')) {
+   *   await dispatchUntil(term.signal); // the signal fires before another process can lead
+   * }
+   */
   lead(name: string, options: CandidateOptions = {}): AsyncGenerator<Term> {
     return terms(this.locks, name, options);
   }
@@ -150,7 +190,14 @@ export class Synod implements AsyncDisposable {
     return leaders(this.requests, name, options);
   }
 
-  /** Runs the job on one process of the fleet at each due time: `synod.schedule('0 3 * * *', cleanUp)`. */
+  /**
+   * Runs the job at each due time of a cron pattern, in one of the processes that have this schedule.
+   * @example
+   * await synod.schedule('0 3 * * *', ({ due }) => console.log('cleaning up for', due), {
+   *   name: 'clean-up',
+   *   timeZone: 'Europe/Berlin',
+   * });
+   */
   async schedule(pattern: string, job: Job, options: ScheduleOptions = {}): Promise<Schedule> {
     const { Schedule: Opened } = await import('./schedule.ts');
     const parts = { requests: this.requests, leases: this.leases, names: this.schedules };
@@ -167,7 +214,13 @@ export class Synod implements AsyncDisposable {
     return runsOf(this.requests, schedule, options);
   }
 
-  /** Settings below a prefix, checked by a validator (Zod, Valibot, ArkType, …) and kept up to date. */
+  /**
+   * Settings below a prefix, checked by a validator (Zod, Valibot, ArkType, …) and kept up to date.
+   * @example
+   * const limits = await synod.configuration('limits/', z.object({ users: z.number().default(10) }));
+   * await limits.set({ users: 20 });
+   * console.log(limits.value.users);
+   */
   async configuration<Schema extends StandardSchemaV1>(
     prefix: string,
     schema: Schema,
@@ -188,18 +241,36 @@ export class Synod implements AsyncDisposable {
     return await Opened.open(parts, service, instance, options);
   }
 
-  /** The instances of a service, kept up to date. */
+  /**
+   * The instances of a service, kept up to date.
+   * @example
+   * await synod.register('api', { address: '10.0.0.5:80' }); // in the process that serves
+   * const api = await synod.service('api'); // in the processes that call it
+   * console.log(api.pick()?.address);
+   */
   async service(name: string, options: Cancellable = {}): Promise<Service> {
     const { Service: Opened } = await import('./services.ts');
     return await Opened.open(this.requests, name, options);
   }
 
-  /** A durable work queue, which is created at its first use. A name that ends with `.fifo` keeps each group in order. Not on etcd. */
+  /**
+   * A durable work queue, which is created at its first use. A name that ends with `.fifo` keeps each group in order. Not on etcd.
+   * @example
+   * const mail = synod.queue<{ to: string }>('mail', { attempts: 5 });
+   * await mail.send({ to: 'ann@example.com' });
+   * await mail.work((message) => console.log(message.data.to), { concurrency: 8 });
+   */
   queue<Payload = unknown>(name: string, options: QueueOptions = {}): Queue<Payload> {
     return new Queue(this.requests, name, options);
   }
 
-  /** A topic, which delivers each message to all its queues. It is created at its first use. Not on etcd. */
+  /**
+   * A topic, which delivers each message to all its queues. It is created at its first use. Not on etcd.
+   * @example
+   * const orders = synod.topic<{ total: number }>('orders');
+   * await orders.subscribe('review', { filter: { total: [{ numeric: ['>', 100] }] } });
+   * await orders.publish({ total: 120 });
+   */
   topic<Payload = unknown>(name: string, options: TopicOptions = {}): Topic<Payload> {
     return new Topic(this.requests, name, options);
   }

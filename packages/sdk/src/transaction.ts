@@ -19,7 +19,7 @@ export interface Condition {
 
 const RESULT = { equals: 0, above: 1, below: 2, differs: 3 } as const;
 const TARGET = { version: 0, created: 1, revision: 2, value: 3, lease: 4 } as const;
-/** How a value or a number must compare with the given one. Default: `equals`. */
+/** How a value or a number must compare with the given one: `equals` (the default), `above`, `below` or `differs`. */
 type Comparison = keyof typeof RESULT;
 
 /**
@@ -59,6 +59,7 @@ export function when(keys: Data | Keys) {
 
 /** The operations of one branch. */
 export type Operations = readonly Operation<unknown>[];
+/** The results of the operations, in their order. */
 type ResultsOf<Given extends Operations> = {
   readonly [At in keyof Given]: Given[At] extends Operation<infer Result> ? Result : never;
 };

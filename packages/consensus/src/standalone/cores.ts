@@ -18,6 +18,20 @@ export type { LogCore, LogCoreOptions, LogCoreStatus, LogEffect, LogMembers } fr
 /**
  * One member of a log that Raft replicates.
  * @throws if an option is out of range, or `stored` is not what this member wrote
+ * @example
+ * // One voter, without a disk or a network. docs/use/cores.md has the whole loop.
+ * const core = createRaft({ id: 1, founders: [1], stored: [], random: Math.random });
+ * const carryOut = (): void => {
+ *   for (const effect of core.drain()) {
+ *     if (effect.kind === 'write') core.durable(effect.ticket); // store and sync `effect.bytes` first
+ *     if (effect.kind === 'apply') console.log(effect.command);
+ *   }
+ * };
+ * for (let tick = 0; tick < 50; tick++) {
+ *   core.tick();
+ *   if (tick === 40) core.propose([Uint8Array.of(7)]);
+ *   carryOut();
+ * }
  */
 export function createRaft(options: LogCoreOptions): LogCore {
   return new StandaloneCore('raft', options);

@@ -28,6 +28,20 @@ const OPTIONS: Record<keyof MachineSimulation<never>, true> = {
  * Runs a machine of `replicate()` in simulated clusters, under crashes, partitions, snapshots, a replaced member and rolling upgrades.
  * Resolves with a report on each run.
  * @throws MachineSimulationError at the first fault that it finds, and InvalidError if an option is not valid
+ * @example
+ * await simulateMachine({
+ *   machine() {
+ *     let total = 0;
+ *     return {
+ *       apply: (amount: number) => (total += amount),
+ *       read: (_query: 'total') => total,
+ *       save: () => total,
+ *       load: (saved: number) => void (total = saved),
+ *     };
+ *   },
+ *   command: (random) => random.below(10),
+ *   queries: ['total'],
+ * });
  */
 export async function simulateMachine<
   const Factories extends MachineFactories,

@@ -1,5 +1,6 @@
 /** The log as the parts of the server use it. open-log.ts decides on the format and the destination. */
 
+/** The fields of a log line, beside its message. */
 export type LogFacts = Readonly<Record<string, unknown>>;
 
 export interface Log {

@@ -55,8 +55,12 @@ const OPTIONS: OwnOptionNames<MemberOptions> = {
 };
 
 /**
- * Resolves when the member serves: with several peers, when a majority of them runs.
+ * Runs a member in this process. Resolves when the member serves: with several peers, when a majority of them runs.
  * @throws InvalidError if the options do not fit together, or do not fit the data directory or the other members
+ * @example
+ * const member = await openMember({ dataDirectory: './data' }); // for a cluster, add `name` and `peers`
+ * await member.synod.put('greeting', 'hello');
+ * await member.close();
  */
 export async function openMember(options: MemberOptions): Promise<EmbeddedMember> {
   checkEmbedding('openMember()', options, OPTIONS);

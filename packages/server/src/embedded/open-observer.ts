@@ -65,6 +65,10 @@ type Running = Pick<RunningMember, 'connect' | 'ready' | 'failed' | 'stop'>;
 /**
  * Resolves when the observer has caught up with the cluster. It gets all keys, and is trusted like a member.
  * @throws InvalidError if the options do not fit together, the token is refused, or no member answers
+ * @example
+ * const observer = await openObserver({ members: ['http://127.0.0.1:2380'] });
+ * console.log(await observer.synod.count({ prefix: 'limits/' }, { stale: true })); // from the local copy
+ * await observer.close();
  */
 export async function openObserver(options: EmbeddedObserverOptions): Promise<EmbeddedMember> {
   checkEmbedding('openObserver()', options, OPTIONS);

@@ -18,6 +18,7 @@ import { ELECTION_TIMEOUT_MS, MemoryMember } from './memory-member.ts';
 import { ClientLink, connectOver } from './simulated-socket.ts';
 import { SimulatedTime } from './simulated-time.ts';
 
+/** What `simulateCluster()` takes. */
 export interface SimulationOptions {
   /** How many members the cluster has, from 1 to 9. They are called `m1`, `m2` and so on. 3 by default. */
   readonly members?: number;
@@ -29,6 +30,7 @@ export interface SimulationOptions {
   readonly date?: Date;
 }
 
+/** What `cluster.connect()` takes. */
 export interface SimulatedClientOptions {
   /** For `disconnect` and `reconnect`. `client1`, `client2` and so on by default. */
   readonly name?: string;
@@ -52,7 +54,18 @@ const START_DATE = new Date('2030-01-01T00:00:00Z');
 /** After a fault, members elect a leader and clients find it within this time. */
 const RECOVERY_MS = 5 * ELECTION_TIMEOUT_MS;
 
-/** Resolves when the cluster has a leader and all members serve clients. @throws InvalidError if an option is not valid */
+/**
+ * Starts a cluster with a simulated network, disks and time. Resolves when it has a leader and all members serve clients.
+ * @example
+ * const cluster = await simulateCluster({ seed: 7 });
+ * const synod = await cluster.connect();
+ * const lock = await synod.lock('deploy');
+ * cluster.kill('m2');
+ * cluster.kill('m3');
+ * await cluster.pass(30_000);
+ * console.log(lock.signal.aborted); // true
+ * await cluster.close();
+ */
 export async function simulateCluster(options: SimulationOptions = {}): Promise<SimulatedCluster> {
   const capabilities = await Promise.all(CAPABILITIES.flatMap(({ simulated }) => simulated?.() ?? []));
   const cluster = new SimulatedCluster(options, capabilities);
@@ -68,6 +81,7 @@ export async function simulateCluster(options: SimulationOptions = {}): Promise<
   return cluster;
 }
 
+/** A cluster in this process, made by `simulateCluster()`. */
 export class SimulatedCluster implements AsyncDisposable {
   readonly seed: number;
   /** The names of the members. */
