@@ -118,7 +118,7 @@ function addRestore(postgres: Command): void {
     .addHelpText(
       'after',
       examples(
-        'restore monday.backup --data-dir /var/lib/synod',
+        'restore monday.backup --data-dir /var/lib/synod/data',
         'restore monday.backup --data-dir data --to-time 2027-01-04T09:30:00Z',
       ),
     )

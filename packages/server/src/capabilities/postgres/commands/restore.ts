@@ -14,6 +14,9 @@ import {
 import { binDirectoryOfCommand, GROUP_NAME } from '../settings/settings.ts';
 import { microsecondsOf } from './target-time.ts';
 
+const PASSWORD_NOTE =
+  'Roles keep their passwords, so the PostgreSQL password in a new admin.env is refused. If you lack the old password, run "synod postgres reset-password".';
+
 interface Options {
   readonly dataDir: string;
   readonly toTime?: string;
@@ -41,7 +44,7 @@ export async function restore(file: string, options: Options): Promise<void> {
   makeDirectory(home);
   const lsn = await restoreDatabase({ file, home, choice, target, warn: sayOnStderr });
   process.stdout.write(
-    `Restored up to ${lsnText(lsn)}. Do the same for the other members, and then start all of them.\n${HALTED_NOTE}\n`,
+    `Restored up to ${lsnText(lsn)}. Do the same for the other members, and then start all of them.\n${PASSWORD_NOTE}\n${HALTED_NOTE}\n`,
   );
 }
 
