@@ -22,6 +22,8 @@ export const EARLIER_RELEASES = {
   9: '87488c5b',
   10: '3dd8b3c8',
   11: '5f193872',
+  12: '12153c26',
+  13: '276a279b',
 } as const;
 
 /**

@@ -59,10 +59,11 @@ for (const [version, commit] of RELEASES)
       await sleep(MIXED_MS);
       await sendJobs();
     }
+    const heldVersion = Math.max(Number(version), FIRST_TRIAL_VERSION - 1);
     // The longest trial counts. The first member then ends its own.
-    await cluster.untilVersion(FIRST_TRIAL_VERSION - 1);
+    await cluster.untilVersion(heldVersion);
     await sleep(MIXED_MS);
-    await cluster.untilVersion(FIRST_TRIAL_VERSION - 1);
+    await cluster.untilVersion(heldVersion);
     await cluster.members[0]!.stop();
     cluster.members[0] = upgradedMember(cluster.members[0]!, '1s');
     await cluster.members[0].start();
