@@ -435,7 +435,11 @@ test('every dependency is explained in docs/decisions', () => {
   const decisions = globSync('docs/decisions/*.md', { cwd: root })
     .map((path) => readFileSync(join(root, path), 'utf8'))
     .join('\n');
-  const manifests = ['package.json', ...globSync('packages/*/package.json', { cwd: root })];
+  const manifests = [
+    'package.json',
+    'site/package.json',
+    ...globSync('packages/*/package.json', { cwd: root }),
+  ];
   const offences: string[] = [];
   for (const path of manifests) {
     const manifest = JSON.parse(readFileSync(join(root, path), 'utf8')) as Record<
