@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { freeBasePort } from '../packages/server/test/cli/synod-process.ts';
 
@@ -30,6 +30,22 @@ export function run(directory: string, command: string, ...args: readonly string
   });
   assert.equal(status, 0, `${command} ${args.join(' ')}: ${error?.message ?? ''}\n${stdout}\n${stderr}`);
   return stdout;
+}
+
+/** Creates a git repository of the current files, including uncommitted changes. */
+export function repository(context: TestContext): string {
+  const directory = emptyDirectory(context);
+  const left = new Set(['.cache', '.git', '.synod', 'dist', 'node_modules']);
+  cpSync(root, directory, {
+    recursive: true,
+    verbatimSymlinks: true,
+    filter: (path) => !left.has(basename(path)),
+  });
+  run(directory, 'git', 'init', '--quiet');
+  run(directory, 'git', 'add', '--all');
+  const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.invalid'];
+  run(directory, 'git', ...author, 'commit', '--quiet', '--no-gpg-sign', '--message', 'As it is');
+  return directory;
 }
 
 /** Packs the repository as it is. Returns the path of the tarball. `command` is the one of npm that packs. */

@@ -4,6 +4,8 @@ import { existsSync, globSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 import { SHIPPED_MODULES } from '@synod/coordination';
+import { EARLIER_RELEASES } from '../packages/lab/harness/earlier-release.ts';
+import { navigation, slugOf } from './manual/pages.ts';
 import { everything, expectNone, root, shipped, sourceFiles } from './source-files.ts';
 
 test('the release is 0.CLUSTER_VERSION.PATCH in all packages, the changelog and the manual', () => {
@@ -15,10 +17,47 @@ test('the release is 0.CLUSTER_VERSION.PATCH in all packages, the changelog and 
     cwd: root,
   }).filter((path) =>
     textOf(path)
-      .match(/(?<=^ {2}"version": "|synod(-client)?[-:])\d+\.\d+\.\d+/gm)
+      .match(/(?<=^ {2}"version": "|synod(-[a-z]+)?[-:])\d+\.\d+\.\d+/gm)
       ?.some((named) => named !== version),
   );
   expectNone(offences, `name the release ${version}`);
+});
+
+test('the changelog names the commit of each earlier release, and tests can upgrade from each cluster version', () => {
+  const [, ...headings] = readFileSync(join(root, 'CHANGELOG.md'), 'utf8').match(/^## .*/gm)!;
+  expectNone(
+    headings.filter((heading) => !/commit [\da-f]{7,}\)$/.test(heading)),
+    'add the commit',
+  );
+  assert.equal(Object.keys(EARLIER_RELEASES).length, SHIPPED_MODULES.version - 1);
+  for (const [version, commit] of Object.entries(EARLIER_RELEASES))
+    assert.ok(
+      headings.some((heading) => heading.endsWith(`version ${version}, commit ${commit})`)),
+      commit,
+    );
+});
+
+test("the README's figures of speed are those of the benchmarks", () => {
+  const figuresOf = (path: string) =>
+    [
+      ...readFileSync(join(root, path), 'utf8').matchAll(
+        / ([\d,]+\/s) \|(?: etcd \|)? ([\d,]+\/s) \| ([\d.]+) /g,
+      ),
+    ].map((row) => row.slice(1).join(' '));
+  const [shown, measured] = [figuresOf('README.md'), figuresOf('docs/benchmarks.md')];
+  assert.ok(shown.length > 0);
+  expectNone(
+    shown.filter((row) => !measured.includes(row)),
+    'copy the row from docs/benchmarks.md',
+  );
+});
+
+test("the site's navigation has every page", () => {
+  const listed = JSON.stringify(navigation());
+  const offences = globSync('docs/**/*.md', { cwd: root }).filter(
+    (path) => !listed.includes(`"${slugOf(path)}"`),
+  );
+  expectNone(offences, 'link it in docs/README.md, or in the README of its folder');
 });
 
 /** The anchors that GitHub gives to the headings of a page. */

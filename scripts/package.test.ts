@@ -5,25 +5,13 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { cpSync, readdirSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
 import { freeBasePort } from '../packages/server/test/cli/synod-process.ts';
 import { CORE_EXAMPLES, tryBareCores } from './bare-cores.ts';
-import { application, bin, cluster, emptyDirectory, root, run, tarball } from './installed-package.ts';
+import { application, bin, cluster, repository, root, run, tarball } from './installed-package.ts';
 import { tryProjectKinds } from './project-kinds.ts';
-
-/** Creates a git repository of the current files, including uncommitted changes. */
-function repository(context: TestContext): string {
-  const directory = emptyDirectory(context);
-  const left = new Set(['.git', '.synod', 'dist', 'node_modules']);
-  cpSync(root, directory, { recursive: true, filter: (path) => !left.has(basename(path)) });
-  run(directory, 'git', 'init', '--quiet');
-  run(directory, 'git', 'add', '--all');
-  const author = ['-c', 'user.name=test', '-c', 'user.email=test@example.invalid'];
-  run(directory, 'git', ...author, 'commit', '--quiet', '--no-gpg-sign', '--message', 'As it is');
-  return directory;
-}
 
 const PROGRAM = `import { connect, op, when } from 'synod';
 import { replicate } from 'synod/consensus';

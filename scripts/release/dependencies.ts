@@ -6,6 +6,15 @@ import { run } from './programs.ts';
 /** The dashboard's script includes these. All other dependencies are in node_modules. */
 const BUNDLED = ['preact', 'uplot'];
 
+const NODE = `node@${process.versions.node}`;
+/** The lock file has the npm package that downloads Node. Scanners know Node by these names. */
+const NODE_ITSELF = {
+  type: 'platform',
+  purl: `pkg:generic/${NODE}`,
+  cpe: `cpe:2.3:a:nodejs:node.js:${process.versions.node}:*:*:*:*:*:*:*`,
+  hashes: undefined,
+};
+
 /** NAME@VERSION → directory. */
 type Packages = ReadonlyMap<string, string>;
 
@@ -22,7 +31,7 @@ export function shippedPackages(source: string, homes: readonly string[]): Packa
   const installed = homes.flatMap((cwd) =>
     globSync('**/node_modules/{*,@*/*}/package.json', { cwd }).map((path) => join(cwd, dirname(path))),
   );
-  const packages = new Map([[`node@${process.versions.node}`, join(homes[0]!, 'node')]]);
+  const packages = new Map([[NODE, join(homes[0]!, 'node')]]);
   for (const directory of [
     ...installed,
     ...BUNDLED.map((name) => join(source, 'node_modules', name)),
@@ -57,7 +66,12 @@ export function billOfMaterials(source: string, packages: Packages, time: Date):
   const isShipped = (id: string): boolean => packages.has(id) || id === product['bom-ref'];
   const components = whole.components
     .filter((component) => isShipped(component['bom-ref']))
-    .map((component) => ({ ...component, scope: 'required', properties: undefined }));
+    .map((component) => ({
+      ...component,
+      scope: 'required',
+      properties: undefined,
+      ...(component['bom-ref'] === NODE && NODE_ITSELF),
+    }));
   if (components.length !== packages.size)
     throw new Error('the lock file lacks a shipped package. Run "npm install".');
   const dependencies = whole.dependencies

@@ -20,7 +20,7 @@ import { billOfMaterials, licenceTexts, shippedPackages } from './dependencies.t
 import { packDirectory, run } from './programs.ts';
 
 const root = join(import.meta.dirname, '../..');
-const LICENCES = 'THIRD-PARTY-LICENSES.txt';
+const LICENCES = 'THIRD-PARTY-LICENSES';
 
 const command = new Command('npm run release --')
   .description('Builds the packages, the chart and the archives of the last commit. It publishes nothing.')

@@ -171,6 +171,8 @@ export const STAGES: Readonly<Record<'ci' | 'all', readonly Stage[]>> = {
         ),
       ),
     },
+    { name: 'manual', steps: steps('node --test scripts/manual/site.test.ts') },
+    { name: 'release', steps: steps('node --test scripts/release/release.test.ts') },
     { name: 'mutate', steps: steps('npm run mutate') },
     { name: 'fuzz', steps: steps('npm run fuzz') },
     { name: 'crash-images', installs: [INSTALL_TOOLS], steps: steps('npm run crash-images') },

@@ -26,6 +26,7 @@ function filesOf(command: string): string[] {
   if (command.endsWith('test:package'))
     return JSON.parse(read('package.json')).scripts['test:package'].split(' ');
   if (command.includes('test:interop')) return [`packages/lab/${command.split(' ').at(-1)}`];
+  if (command.startsWith('node --test ')) return command.split(' ').slice(2);
   if (command === 'npm test') return selectedFiles({ words: [], kind: 'quick' });
   const [isTest, kind = 'long', noPure, words = ''] =
     /npm test -- --(?:kind (\w+)|long)( --no-pure)?(?: --one-protocol)?(.*)/.exec(command) ?? [];

@@ -11,7 +11,7 @@ import type { RunningPod } from './running-pod.ts';
 const WORDS = `create table words (word text collate "en-x-icu" primary key);
   insert into words select md5(n::text) from generate_series(1, 1000) n`;
 const NOT_IN_PLAIN_DEBIAN = `set timezone = 'Asia/Calcutta'; create extension pgcrypto; select encrypt('a', 'key', 'bf')`;
-/** From docs/operate/image.md. */
+/** From CHANGELOG.md. */
 const DROP_COLUMN_OPTION = `update pg_attribute set attoptions = nullif(array(select o from unnest(attoptions) o where o not like 'pg_attver=%'), '{}')
   where attoptions::text like '%pg_attver=%'`;
 const STALE_COLLATION = /lacks version .*en-x-icu/;

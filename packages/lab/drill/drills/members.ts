@@ -53,7 +53,7 @@ export const UPGRADE: Drill = {
     const [ask, ...steps] = section.block('ln -sfn');
     const [first, ...others] = site.founders;
     const askOldRelease = section.quotes('synod endpoint health --cluster');
-    const newSynod = section.quotes('/opt/synod-NEW/packages/server/src/synod.js');
+    const newSynod = section.quotes('/opt/synod-NEW/bin/synod');
     await operator.follow([askOldRelease, ...steps], { on: first });
     await site.verify();
     // The way back is open while a member runs the old release.
