@@ -3,7 +3,15 @@
  * under node_modules, and a member starts faster from a few large files than from hundreds of small ones.
  */
 import { createHash } from 'node:crypto';
-import { chmodSync, copyFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  copyFileSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type BuildOptions, build, type Plugin, stop } from 'esbuild';
@@ -93,10 +101,9 @@ const workspace: Plugin = {
       const isShared = kind !== 'entry-point' && [ERRORS, START].includes(relative(root, file));
       return isShared ? { path: `./${basename(file, '.ts')}.js`, external: true } : undefined;
     });
-    builder.onResolve({ filter: /^@synod\// }, ({ path }) => ({ path: sourceOf(path) }));
     // Every other import without a path is a dependency, which npm installs.
     builder.onResolve({ filter: /^[^./]/ }, ({ path, kind }) =>
-      kind === 'entry-point' ? undefined : { path, external: true },
+      kind === 'entry-point' || path.startsWith('@synod/') ? undefined : { path, external: true },
     );
     builder.onLoad({ filter: new RegExp(`/(${Object.keys(PLACES).join('|')})$`) }, ({ path }) => {
       const [source, built] = PLACES[basename(path)]!;
@@ -109,6 +116,10 @@ const workspace: Plugin = {
 
 const OPTIONS: BuildOptions = {
   absWorkingDir: root,
+  // A file that a plugin resolves loses its tsconfig.json. The output would depend on which import of the file comes first.
+  alias: Object.fromEntries(
+    readdirSync(join(root, 'packages')).map((name) => [`@synod/${name}`, `./packages/${name}/src`]),
+  ),
   bundle: true,
   chunkNames: 'chunk-[hash]',
   format: 'esm',

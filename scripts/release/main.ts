@@ -77,12 +77,7 @@ async function buildFiles(): Promise<string> {
   for (const part of ['client', 'consensus'])
     run(source, process.execPath, 'scripts/pack.ts', part, '--pack-destination', files);
 
-  // Helm takes no links, and the chart links to the files of deploy/monitoring.
-  cpSync(join(source, 'deploy/helm/synod'), join(work, 'chart/synod'), {
-    recursive: true,
-    dereference: true,
-  });
-  await packDirectory(join(work, 'chart/synod'), join(files, `synod-chart-${version}.tgz`), time);
+  await packDirectory(join(source, 'deploy/helm/synod'), join(files, `synod-chart-${version}.tgz`), time);
 
   const homeOf = (architecture: string): string => join(work, architecture, `synod-${version}`);
   for (const architecture of ARCHITECTURES) {

@@ -16,7 +16,8 @@ export function run(directory: string, program: string, ...words: readonly strin
 /** Writes a .tar.gz that depends only on the names and contents of the files, and on which are executable. */
 export async function packDirectory(directory: string, file: string, time: Date): Promise<void> {
   const tar = `${directory}.tar`;
-  const order = ['--format=gnu', '--sort=name', '--hard-dereference'];
+  // The chart links to the files of deploy/monitoring, and Helm takes no links.
+  const order = ['--format=gnu', '--sort=name', '--dereference', '--hard-dereference'];
   const owner = ['--owner=0', '--group=0', '--numeric-owner', '--mode=a-s,u=rwX,go=rX'];
   const words = ['--create', `--file=${tar}`, `--mtime=${time.toISOString()}`, ...order, ...owner];
   run(dirname(directory), 'tar', ...words, basename(directory));

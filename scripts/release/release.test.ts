@@ -203,10 +203,7 @@ async function tryUpgrade(context: TestContext, out: string): Promise<void> {
 async function tryArm(context: TestContext, out: string): Promise<void> {
   const debian = new Debian(context, out, 'arm64');
   assert.throws(() => debian.run('synod version'), /is for Linux on arm64 with glibc/);
-  cpSync(ARM_LIBRARIES, join(debian.root, 'usr/lib/aarch64-linux-gnu'), {
-    recursive: true,
-    dereference: true,
-  });
+  run('/', 'cp', '--archive', ARM_LIBRARIES, join(debian.root, 'usr/lib/aarch64-linux-gnu'));
   debian.run('ln -s aarch64-linux-gnu/ld-linux-aarch64.so.1 /lib');
   assert.equal(debian.run('/opt/synod/node/bin/node --print process.arch'), 'arm64\n');
   await debian.found(1);
