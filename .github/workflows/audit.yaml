@@ -12,7 +12,7 @@ jobs:
   audit:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: npm audit --omit=dev
       # Tools for development reach no user, so only their grave faults count.
       - run: npm audit --audit-level=high

@@ -17,7 +17,7 @@ jobs:
     outputs:
       stages: ${{ steps.list.outputs.stages }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - id: list
         run: |
           stages=$($COMMAND --list | grep -v '^ ' | jq --raw-input . | jq --slurp --compact-output .)
@@ -36,7 +36,7 @@ jobs:
       # Tests make namespaces and mounts, and leave processes for process 1 to reap.
       options: --privileged --init --shm-size 2g
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # Tests of upgrades unpack earlier releases.
           fetch-depth: 0
@@ -45,7 +45,7 @@ jobs:
         env:
           STAGE: ${{ matrix.stage }}
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v6
         with:
           name: logs-${{ matrix.stage }}
           path: .cache/stages-*

@@ -44,6 +44,8 @@ interface ArchiveParts {
 export function fillArchive(home: string, { architecture, source, tarball }: ArchiveParts): void {
   for (const folder of ['bin', 'node']) mkdirSync(join(home, folder), { recursive: true });
   run(home, 'tar', '--extract', '--strip-components=1', '--file', tarball);
+  // The manual links to these. The package lacks most, because a working copy may have keys and data there.
+  run(source, 'cp', '--recursive', 'deploy', 'examples', home);
   copyFileSync(join(source, 'package-lock.json'), join(home, 'package-lock.json'));
   const platform = ['--os=linux', `--cpu=${architecture}`, '--libc=glibc'];
   run(home, 'npm', 'ci', '--omit=dev', '--workspaces=false', '--ignore-scripts', ...platform);

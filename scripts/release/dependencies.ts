@@ -50,8 +50,12 @@ export function licenceTexts(packages: Packages): string {
       .filter((path) => /(^|\/)(licen[cs]e|notice|copying|copyright)(-\w+)?(\.md|\.txt)?$/i.test(path))
       .sort()
       .map((path) => `--- ${path}\n\n${readFileSync(join(cwd, path), 'utf8').trim()}\n`);
-    const { license } = manifestOf(cwd);
+    const { license, author = `the authors of ${id}` } = manifestOf(cwd);
     if (typeof license !== 'string') throw new Error(`${id} names no licence. Replace that dependency.`);
+    if (texts.length === 0)
+      texts.push(
+        `By ${author.name ?? author}. The package has no licence file: see https://spdx.org/licenses/${license}\n`,
+      );
     return [`=== ${id} (${license})\n`, ...texts].join('\n');
   });
   return ["Synod's archives contain these packages, each under its own licence.\n", ...sections].join('\n');
@@ -60,7 +64,7 @@ export function licenceTexts(packages: Packages): string {
 /** npm's SBOM in the format CycloneDX, without the tools for development, and without what differs between two runs. */
 export function billOfMaterials(source: string, packages: Packages, time: Date): string {
   const whole: Bill = JSON.parse(
-    run(source, 'npm', 'sbom', '--sbom-format=cyclonedx', '--package-lock-only'),
+    run(source, 'npm', 'sbom', '--sbom-format=cyclonedx', '--package-lock-only', '--include=dev'),
   );
   const product = { ...whole.metadata.component, name: 'synod' };
   const isShipped = (id: string): boolean => packages.has(id) || id === product['bom-ref'];

@@ -20,6 +20,8 @@ import { billOfMaterials, licenceTexts, shippedPackages } from './dependencies.t
 import { packDirectory, run } from './programs.ts';
 
 const root = join(import.meta.dirname, '../..');
+/** Its version decides the bytes of the packages and of the SBOM. */
+const NPM = 'npm@11.19.1';
 const LICENCES = 'THIRD-PARTY-LICENSES';
 
 const command = new Command('npm run release --')
@@ -67,13 +69,16 @@ async function buildFiles(): Promise<string> {
   for (const directory of [source, files]) mkdirSync(directory);
 
   console.log(`Building the packages of ${version} from commit ${process.env['SYNOD_COMMIT']} …`);
+  run(work, 'npm', 'install', '--prefix', join(work, 'npm'), '--ignore-scripts', NPM);
+  process.env['PATH'] = `${join(work, 'npm/node_modules/.bin')}:${process.env['PATH']}`;
   // In a copy of the commit, no ignored file and no altered package can get into the release.
   run(root, 'git', '-c', 'core.autocrlf=false', 'archive', '--output', `${source}.tar`, 'HEAD');
   run(source, 'tar', '--extract', '--no-same-permissions', '--file', `${source}.tar`);
-  run(source, 'npm', 'ci', '--ignore-scripts');
+  run(source, 'npm', 'ci', '--include=dev', '--ignore-scripts');
+  run(source, process.execPath, 'scripts/build.ts');
   // This mark keeps a working copy from being published by mistake.
   run(source, 'npm', 'pkg', 'delete', 'private');
-  run(source, 'npm', 'pack', '--pack-destination', files);
+  run(source, 'npm', 'pack', '--ignore-scripts', '--pack-destination', files);
   for (const part of ['client', 'consensus'])
     run(source, process.execPath, 'scripts/pack.ts', part, '--pack-destination', files);
 

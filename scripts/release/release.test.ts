@@ -33,7 +33,8 @@ test('a release', async (context) => {
 
   await context.test('has the same bytes when another user builds it elsewhere', (inner) => {
     const other = emptyDirectory(inner);
-    const build = `umask 077; git clone --quiet ${clone} .; TZ=Asia/Tokyo npm run release -- --out out`;
+    const build = `umask 077; git clone --quiet ${clone} .; node scripts/install-if-missing.mjs
+      TZ=Asia/Tokyo NODE_ENV=production npm_config_ignore_scripts=true npm run release -- --out out`;
     run(other, 'sh', '-ec', build);
     run(other, 'diff', '--recursive', 'out', out);
     assert.equal(run(out, 'sha256sum', '--check', 'SHA256SUMS').match(/: OK$/gm)?.length, 8);
@@ -171,6 +172,13 @@ function pristineDebian(): string {
 
 async function tryFounding(context: TestContext, out: string): Promise<void> {
   const debian = new Debian(context, out, 'x64');
+  const needed = debian.run(
+    `grep -rhoa 'GLIBC_2[.0-9]*' /opt/synod/ --include=node --include='*.node' | sort -V | tail -1`,
+  );
+  assert.match(
+    debian.run('cat /opt/synod/docs/operate/install.md'),
+    RegExp(`glibc ${needed.trim().slice('GLIBC_'.length)} or later`),
+  );
   await debian.found(3);
   assert.match(debian.synod('health --wait'), /^Healthy/);
   debian.etcdctl('put greeting hello');

@@ -56,6 +56,7 @@ const RECOVERY_MS = 5 * ELECTION_TIMEOUT_MS;
 
 /**
  * Starts a cluster with a simulated network, disks and time. Resolves when it has a leader and all members serve clients.
+ * @throws InvalidError if an option is not valid
  * @example
  * const cluster = await simulateCluster({ seed: 7 });
  * const synod = await cluster.connect();

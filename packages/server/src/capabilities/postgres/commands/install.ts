@@ -62,7 +62,6 @@ async function download(place: string, release: string): Promise<string> {
   const wanted = `${BUNDLE_PACKAGE}@${release}`;
   mkdirSync(dirname(place), { recursive: true });
   const aside = mkdtempSync(`${place}-`);
-  sayOnStderr(`Installing PostgreSQL (${wanted}; 60 MB) …`);
   chmodSync(aside, 0o755);
   writeFileSync(join(aside, 'package.json'), '{ "private": true }\n');
   const flags = ['--prefix', aside, '--ignore-scripts', '--no-fund', '--no-audit', '--loglevel=error'];
@@ -70,6 +69,7 @@ async function download(place: string, release: string): Promise<string> {
     cwd: aside,
     stdio: ['ignore', 'ignore', 'inherit'],
   });
+  npm.once('spawn', () => sayOnStderr(`Installing PostgreSQL (${wanted}; 60 MB) …`));
   const [status] = await once(npm, 'exit').catch(() => []);
   if (status === 0) return aside;
   rmSync(aside, { recursive: true, force: true });

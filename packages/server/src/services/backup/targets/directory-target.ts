@@ -128,7 +128,8 @@ function causeOf({ code = '', message }: NodeJS.ErrnoException): string {
     return 'it is not a directory. Backups are directories, and snapshot files are for `synod snapshot`';
   const remedy = {
     EACCES: `Give the user ${process.getuid?.()} access to the target and its files`,
-    EROFS: 'Mount the target for writing',
+    EROFS:
+      'Mount the target for writing. If a unit of systemd limits the writable paths, list the target in ReadWritePaths, and restart the unit',
     ENOSPC: 'Enlarge the target, or run `synod backup prune`',
   }[code];
   return remedy === undefined ? message : `${message}. ${remedy}`;
