@@ -10,7 +10,7 @@ export interface RuntimeSettings {
 }
 
 /** Node refuses to start with a flag that its V8 has dropped, so those that Node does not document depend on the version. */
-const V8_MAJOR = Number.parseInt(process.versions.v8, 10);
+const NODE_MAJOR = Number.parseInt(process.versions.node, 10);
 
 const MIB = 1024 * 1024;
 
@@ -25,21 +25,21 @@ const hasFewTasks = [
 const hasLittleAddressSpace = /^Max address space +\d/m.test(limits);
 
 /**
- * Without the first flag, every few megabytes of buffers cause a full collection. V8 lets dead young buffers reach four times the
+ * Without the first flag, every few megabytes of buffers cause a full collection. Node 22 lacks that flag. V8 lets dead young buffers reach four times the
  * second size. That must fit into the room by which a small heap may grow, or a stream of data again causes full collections.
  */
-const BUFFER_FLAGS =
-  V8_MAJOR === 13
-    ? ['--external-memory-accounted-in-global-limit', '--scavenger-max-new-space-capacity-mb=4']
-    : [];
+const BUFFER_FLAGS = [
+  ...(NODE_MAJOR >= 24 && NODE_MAJOR <= 26 ? ['--external-memory-accounted-in-global-limit'] : []),
+  ...(NODE_MAJOR === 24 ? ['--scavenger-max-new-space-capacity-mb=4'] : []),
+];
 
 export const MEMBER_RUNTIME: RuntimeSettings = {
   flags: [
     // V8 sizes its heap by the machine's memory: up to 128 MiB for young objects, and four times what is alive for old ones.
     '--max-semi-space-size=8',
-    ...(V8_MAJOR <= 13 ? ['--heap-growing-percent=50', '--no-parallel-scavenge'] : []),
+    ...(NODE_MAJOR <= 24 ? ['--heap-growing-percent=50', '--no-parallel-scavenge'] : []),
     // After one burst of long waits, V8 would make all further requests' objects old from the start. That costs a seventh of the speed.
-    ...(V8_MAJOR <= 13 ? ['--no-allocation-site-pretenuring'] : []),
+    ...(NODE_MAJOR <= 24 ? ['--no-allocation-site-pretenuring'] : []),
     ...BUFFER_FLAGS,
     // Otherwise each instance of WebAssembly reserves 10 GiB.
     ...(hasLittleAddressSpace ? ['--disable-wasm-trap-handler'] : []),
@@ -60,7 +60,7 @@ export const MEMBER_RUNTIME: RuntimeSettings = {
 /** For a child that streams data and keeps little of it. They save a third of a backup's memory. */
 export const SMALL_HEAP_FLAGS = [
   '--max-semi-space-size=2',
-  ...(V8_MAJOR <= 13 ? ['--heap-growing-percent=50'] : []),
+  ...(NODE_MAJOR <= 24 ? ['--heap-growing-percent=50'] : []),
   ...BUFFER_FLAGS,
 ];
 
@@ -68,7 +68,7 @@ export const SMALL_HEAP_FLAGS = [
 export const STREAMING_RUNTIME: RuntimeSettings = {
   flags: [
     ...BUFFER_FLAGS,
-    ...(V8_MAJOR === 13 ? ['--initial-old-space-size=64', '--heap-growing-percent=50'] : []),
+    ...(NODE_MAJOR === 24 ? ['--initial-old-space-size=64', '--heap-growing-percent=50'] : []),
   ],
   environment: {},
 };
