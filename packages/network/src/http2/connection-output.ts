@@ -5,7 +5,6 @@
  */
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { writeDirectly } from '../sockets/direct-io.ts';
 import { flushAtTurnEnd } from '../timers/turn-end.ts';
 import { FLAG, FRAME, FRAME_HEADER_BYTES, writeFrameHeader, writeUint32 } from './frames.ts';
 import { OUTPUT_BUFFER_BYTES_MAX, OUTPUT_BUFFER_BYTES_MIN, TURN_BYTES_MAX } from './limits.ts';
@@ -132,7 +131,7 @@ export class ConnectionOutput {
     const mayWait = full.length > 0 || socket.writableLength > 0;
     const last = mayWait && 2 * view.length < this.buffer.length ? new Uint8Array(view) : view;
     if (full.length === 0) {
-      writeDirectly(socket, last);
+      socket.write(last);
     } else {
       this.full = [];
       this.fullBytes = 0;

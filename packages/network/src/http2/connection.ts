@@ -5,7 +5,6 @@
  */
 
 import type { Duplex } from 'node:stream';
-import { readDirectly } from '../sockets/direct-io.ts';
 import { type FairTurns, SYSTEM_TURNS } from '../sockets/fair-turns.ts';
 import { tlsVersionOfSocket } from '../sockets/tls-version.ts';
 import { AnswerPace } from './answer-pace.ts';
@@ -156,7 +155,6 @@ export class Http2Connection implements Http2StreamOwner {
     output.frame(FRAME.settings, 0, 0, encodeSettings(this.role, limits));
     if (limits.connectionWindowBytes > DEFAULT_WINDOW_BYTES)
       writeWindowUpdate(output, 0, limits.connectionWindowBytes - DEFAULT_WINDOW_BYTES);
-    readDirectly(socket);
     socket.on('data', (chunk: Buffer) => this.receive(chunk));
     socket.on('error', (error: Error) => {
       this.socketError = error;

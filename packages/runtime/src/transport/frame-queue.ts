@@ -1,7 +1,6 @@
 /** Outgoing frames of one socket. Frames of one turn leave in one write, and the queue is limited. */
 import type { Socket } from 'node:net';
 import { type GroupNumber, type Lane, lengthOfAll } from '@synod/consensus';
-import { writeDirectly } from '@synod/network/sockets/direct-io.ts';
 import { flushAtTurnEnd } from '@synod/network/timers/turn-end.ts';
 import { type FrameLane, frameHead, isFrameSize } from './frames.ts';
 import { LANE_QUEUE_BYTES_MAX } from './limits.ts';
@@ -56,7 +55,7 @@ export class FrameQueue {
     this.pendingBytes = 0;
     this.bytesSent += pendingBytes;
     if (pendingBytes < pending.length * JOINED_PIECE_BYTES_MAX) {
-      writeDirectly(socket, Buffer.concat(pending, pendingBytes));
+      socket.write(Buffer.concat(pending, pendingBytes));
       return;
     }
     socket.cork();

@@ -6,7 +6,6 @@
 import type { Socket } from 'node:net';
 import { assert, type GroupNumber, type Lane, lengthOfAll } from '@synod/consensus';
 import type { RepairRequest, RepairVerdict } from '@synod/coordination/control/grant-repair.ts';
-import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import { isTlsStart } from '@synod/network/tls/handshake-failure.ts';
 import type { ConnectionRefusal } from '../log/refusal-log.ts';
 import {
@@ -249,7 +248,6 @@ export class IncomingLink {
     assert(!('version' in hello), 'only a hello that can be read is welcome');
     clearTimeout(this.handshakeTimer);
     this.hello = hello;
-    readDirectly(this.socket);
     // A working peer sends pings more often than this. The socket's own timeout would count this member's writes too.
     this.silenceTimer = setTimeout(() => this.socket.destroy(), this.timing.silenceMaxMs * 2).unref();
     this.socket.write(encodeAnswer(answer));

@@ -6,7 +6,6 @@
 import { isIP, type Socket } from 'node:net';
 import { type GroupNumber, type Lane, lengthOfAll } from '@synod/consensus';
 import { Backoff } from '@synod/coordination/waiting/waits.ts';
-import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import type { SocketAddress } from '@synod/network/sockets/socket-address.ts';
 import { handshakeFailure } from '@synod/network/tls/handshake-failure.ts';
 import { CertificateFailure } from '@synod/network/tls/pem-file.ts';
@@ -283,7 +282,7 @@ export class OutgoingLink {
       if (progress.isShownBy(this.hello.kind, chunk.length, hasFrame)) this.pingsUnanswered = 0;
       if (!isSound) socket.destroy();
     };
-    readDirectly(socket.on('data', read));
+    socket.on('data', read);
     if (bytes.length > ANSWER_BYTES) read(bytes.subarray(ANSWER_BYTES));
     this.events.connected();
   }

@@ -6,7 +6,6 @@ import type { Socket } from 'node:net';
 import { memberId } from '@synod/consensus';
 import type { BlobAnswer, BlobRequest } from '@synod/coordination/files/blobs/keeper-ports.ts';
 import { FileRefusal } from '@synod/coordination/files/model/file-refusal.ts';
-import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import { JobSlots } from '../../../base/runtime/job-slots.ts';
 import type { MemberStreams } from '../../../engine/groups/groups-api.ts';
 import { type BlobFrame, readFrame, writeFrame } from './blob-frames.ts';
@@ -77,7 +76,7 @@ async function answerAll(
   stream: Socket,
   serve: (request: BlobRequest) => Promise<BlobAnswer>,
 ): Promise<void> {
-  readDirectly(stream.on('end', () => stream.destroy()));
+  stream.on('end', () => stream.destroy());
   for (;;) {
     const request = requestOf(await readFrame(stream));
     if (request === undefined) break;

@@ -3,7 +3,6 @@
 import type { Duplex } from 'node:stream';
 import { DRAIN_MS, STALL_MS } from '@synod/coordination/postgres/limits.ts';
 import { present } from '@synod/coordination/state/present.ts';
-import { readDirectly, writeDirectly } from '@synod/network/sockets/direct-io.ts';
 import { withTimeout } from '@synod/runtime/time/waiting.ts';
 import { cannotMove, captureSession, type MovedSession } from '../moving/session-state.ts';
 import { SessionTracker } from '../moving/session-tracker.ts';
@@ -52,7 +51,6 @@ export class ProxiedSession {
     this.client = client;
     this.startup = startup;
     this.router = router;
-    readDirectly(client);
     client.on('drain', () => this.upstream?.stream.resume());
     client.on('data', (chunk: Buffer) => this.requested(chunk));
     client.once('close', () => this.end());
@@ -103,7 +101,6 @@ export class ProxiedSession {
   private attach(upstream: SessionUpstream): void {
     const { stream } = upstream;
     this.upstream = upstream;
-    readDirectly(stream);
     this.client.pipe(stream, { end: false });
     // The `close` event follows an error.
     stream
@@ -152,7 +149,7 @@ export class ProxiedSession {
   }
 
   private pass(chunk: Buffer): void {
-    if (!writeDirectly(this.client, chunk)) this.upstream?.stream.pause();
+    if (!this.client.write(chunk)) this.upstream?.stream.pause();
     this.tracker.answers.scan(chunk);
     this.review();
   }

@@ -2,7 +2,6 @@
 
 import { Duplex } from 'node:stream';
 import { EARLY_QUESTION_MS, HELD_BYTES_MAX } from '@synod/coordination/postgres/limits.ts';
-import { pushDirectly, readDirectly, writeDirectly } from '@synod/network/sockets/direct-io.ts';
 import { ANSWER, message } from '../wire/messages.ts';
 import type { Rewrite } from '../wire/rewriters.ts';
 import type { AnswerGate, GateMoment } from './gate.ts';
@@ -46,7 +45,6 @@ export class GatedStream extends Duplex {
     this.socket = socket;
     this.gate = gate;
     this.rewrites = rewrites;
-    readDirectly(socket);
     socket.on('data', (received: Buffer) => {
       const chunk = rewrites?.answer(received) ?? received;
       const isHarmless = this.isLastRequestBegin && this.heldBytes === 0 && chunk.equals(BEGUN);
@@ -75,7 +73,7 @@ export class GatedStream extends Duplex {
     if (!mayPass) this.destroy();
     if (this.destroyed) return;
     this.heldBytes -= chunk?.length ?? 0;
-    this.isReaderFull = !pushDirectly(this, chunk);
+    this.isReaderFull = !this.push(chunk);
     this.pace();
   }
 
@@ -95,7 +93,7 @@ export class GatedStream extends Duplex {
     this.isLastRequestBegin = BEGIN.test(start);
     this.request = { moment: this.gate.now(), atMs: performance.now() };
     if (!this.isLastRequestBegin && !this.hasWrittenAlone && !COMMITS.test(start)) this.gate.expectAnswer();
-    if (writeDirectly(this.socket, chunk)) done();
+    if (this.socket.write(chunk)) done();
     else this.socket.once('drain', done);
   }
 

@@ -1,7 +1,6 @@
 /** A client's connection to PostgreSQL, for a member's own statements and for `synod postgres`. One request at a time. */
 
 import type { Duplex } from 'node:stream';
-import { writeDirectly } from '@synod/network/sockets/direct-io.ts';
 import { MessageStream } from './message-stream.ts';
 import {
   ANSWER,
@@ -79,7 +78,7 @@ export class SqlConnection extends MessageStream {
 
   /** Sends messages, and reads until the server is ready again. */
   async answersTo(...requests: readonly Buffer[]): Promise<WireMessage[]> {
-    writeDirectly(this.stream, Buffer.concat(requests));
+    this.stream.write(Buffer.concat(requests));
     const answers: WireMessage[] = [];
     let failure: SqlFailure | undefined;
     for (;;) {

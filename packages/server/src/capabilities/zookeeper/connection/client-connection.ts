@@ -10,7 +10,6 @@ import { NO_SESSION, type ZkIdentity, type ZkSessionId } from '@synod/coordinati
 import type { TurnFlusher } from '@synod/network/http2/connection-output.ts';
 import { usesTls } from '@synod/network/sockets/client-facts.ts';
 import { closeInTurns } from '@synod/network/sockets/crowds.ts';
-import { readDirectly } from '@synod/network/sockets/direct-io.ts';
 import { atDismissal } from '@synod/network/sockets/dismissal.ts';
 import { ANSWER_BYTES_A_REQUEST, SYSTEM_TURNS, TurnShare } from '@synod/network/sockets/fair-turns.ts';
 import type { RefusalLog } from '@synod/runtime/log/refusal-log.ts';
@@ -137,7 +136,6 @@ export class ClientConnection implements Requester {
       isBusy: () => socket.isPaused(),
     });
     this.deadline = setTimeout(() => socket.destroy(), FIRST_FRAME_TIMEOUT_MS).unref();
-    readDirectly(socket);
     socket.on('data', (bytes: Buffer) => {
       const left = this.splitter.push(bytes);
       if (left.length > 0) socket.unshift(left);

@@ -3,7 +3,6 @@
 import type { Socket } from 'node:net';
 import { lengthOfAll } from '@synod/consensus';
 import type { Flushable, TurnFlusher } from '@synod/network/http2/connection-output.ts';
-import { writeDirectly } from '@synod/network/sockets/direct-io.ts';
 import type { Admission } from '../../../base/admission/admission.ts';
 import { SMALL_BYTES } from '../../../base/admission/limits.ts';
 import { ERROR } from '../records/error-codes.ts';
@@ -96,7 +95,7 @@ export class FrameOutput implements Flushable {
     const isCounted = this.isFull || this.unreadBytes > SMALL_BYTES;
     this.writer = undefined;
     if (socket.writable && isCounted) this.writeCounted(writer.copy());
-    else if (socket.writable) writeDirectly(socket, writer.copy());
+    else if (socket.writable) socket.write(writer.copy());
     if (spares.length >= SPARE_WRITERS_MAX || writer.capacityBytes > SPARE_WRITER_BYTES_MAX) return;
     writer.truncate(0);
     spares.push(writer);
