@@ -55,7 +55,9 @@ function libraries({ modules }: StartReport): string[] {
 const ownFiles = ({ modules }: StartReport): number =>
   modules.filter((url) => url.startsWith(`${ROOT}packages/`)).length;
 
-test('a member loads only what it needs, and a later start does not compile it again', async (context) => {
+test('a member loads only what it needs, and a later start does not compile it again', {
+  skip: 'NODE_DISABLE_COMPILE_CACHE' in process.env && 'the compile cache is off, as for coverage',
+}, async (context) => {
   const reports = new Reports(context);
   const start = async (): Promise<StartReport> => {
     const { member } = await ready(context, reports.environment);
