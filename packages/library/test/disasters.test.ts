@@ -192,3 +192,36 @@ describe('disasters', { concurrency: true }, () => {
     assert.equal(await (await open(options[0])).ask('value'), 1);
   });
 });
+
+test('a machine on disk is refused if its index has no log, or is no whole number', async (context) => {
+  const { openWith, options } = await counters(context, 'raft', 1);
+  const openAt = (index: unknown) =>
+    openWith({ ...counterOnDisk(), open: () => index as number }, options[0]);
+  await assert.rejects(openAt(5), /has index 5, but the data directory has no log/);
+  for (const index of [undefined, '5', -1, 0.5]) await assert.rejects(openAt(index), /`open` returned/);
+});
+
+test('a machine on disk that gives too few results stops its member', async (context) => {
+  const { openWith, options } = await counters(context, 'raft', 1);
+  const member = await openWith({ ...counterOnDisk(), applyBatch: () => [] }, options[0]);
+  await assert.rejects(member.submit({ add: 1 }));
+  assert.match(await member.failed, /returned 0 results for 1 commands/);
+});
+
+test('the only member does not go on without its state file', async (context) => {
+  const { openWith, options } = await counters(context, 'raft', 1);
+  const member = await openWith(counterOnDisk(), options[0]);
+  await member.submit({ add: 1 });
+  await member.close();
+  for (const name of ['state.bin', 'state.json'])
+    rmSync(join(options[0].dataDirectory, name), { force: true });
+  await assert.rejects(openWith(counterOnDisk(), options[0]), /state file is missing, and no other member/);
+});
+
+test('a recovery with the other protocol is refused', async (context) => {
+  const { open, options } = await counters(context, 'raft', 1);
+  const member = await open(options[0]);
+  await member.submit({ add: 1 });
+  await member.close();
+  await assert.rejects(recover(counter(), { ...options[0], protocol: 'paxos' }), /raft.*paxos/);
+});

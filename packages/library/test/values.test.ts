@@ -8,7 +8,9 @@ import { runInNewContext } from 'node:vm';
 import { MalformedBytes } from '@synod/consensus';
 import { CLOCK } from '@synod/runtime/time/runtime.ts';
 import fc from 'fast-check';
-import { imageOf, openImage } from '../src/machine/images.ts';
+import { imageOf, JSON_SIGNPOST, jsonImageOf, openImage } from '../src/machine/images.ts';
+import { REMEMBERED_RESULT_BYTES_MAX } from '../src/machine/limits.ts';
+import { RememberedIds } from '../src/machine/remembered-ids.ts';
 import { classTableOf, hasPrivateState, NO_CLASSES } from '../src/values/classes.ts';
 import { decodeValue, encodeValue, ValueDecoder, ValueEncoder } from '../src/values/encoding.ts';
 import { fingerprintOf } from '../src/values/fingerprint.ts';
@@ -177,4 +179,29 @@ test('an image that is cut or changed anywhere is refused', async () => {
       at === 7 ? /newer release/ : MalformedBytes,
     );
   }
+});
+
+test('an image of JSON opens, unless it is cut, changed or from a newer release', async () => {
+  const whole = jsonImageOf({ index: 7, origins: [], members: [] } as never, { count: 1 });
+  const image = await openImage([whole], CLOCK);
+  assert.partialDeepStrictEqual(image.head, { index: 7, hasJsonValues: true });
+  assert.deepEqual(await image.value(NO_CLASSES), { count: 1 });
+  for (let at = 0; at < whole.length; at++)
+    for (const bytes of [whole.subarray(0, at), whole.with(at, whole[at]! ^ 1)])
+      await assert.rejects(openImage([bytes], CLOCK), MalformedBytes);
+  await assert.rejects(openImage([JSON_SIGNPOST], CLOCK), /newer release/);
+});
+
+test('too many bytes of results drop the oldest results, and never an id', () => {
+  const ids = new RememberedIds();
+  const result = 'x'.repeat(REMEMBERED_RESULT_BYTES_MAX / 4);
+  for (const id of 'abcde') {
+    ids.add(id, 100);
+    ids.complete(id, result);
+  }
+  assert.deepEqual(
+    [...ids.outcomes].map(([id, packed]) => (packed === '' ? id : `${id}+`)),
+    ['a', 'b+', 'c+', 'd+', 'e+'],
+  );
+  assert.deepEqual(ids.outcomeOf('a', NO_CLASSES), { kind: 'gone' });
 });

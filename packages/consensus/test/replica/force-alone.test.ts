@@ -52,3 +52,12 @@ test("another member's journal is neither forced nor begun anew", () => {
   beginLogAt(options, start, RAFT_SURVIVORS, (error) => errors.push(error?.kind));
   assert.deepEqual(errors, ['wrongMember']);
 });
+
+test('a forced change that the disk does not take is reported as failed', () => {
+  const options = journalOptions();
+  const results = force(options, () => {
+    options.disk.failOn('write', 'full');
+    return [entryRecord(3, 2)];
+  });
+  assert.partialDeepStrictEqual(results, [{ ok: false, error: { kind: 'disk', error: { kind: 'full' } } }]);
+});

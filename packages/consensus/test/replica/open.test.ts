@@ -210,3 +210,25 @@ test('a bug at the start is not reported as a failure of the disk', (t) => {
   t.mock.method(discarding.machine.streams!, 'discard', () => assert.fail('a bug'));
   for (const bench of [listing, discarding]) assert.throws(() => bench.open(), /a bug/);
 });
+
+test('a journal directory that cannot be listed is a failure of the disk, and not a lost journal', (t) => {
+  const bench = ReplicaBench.opened();
+  bench.machine.apply(entries(1, 2));
+  t.mock.method(bench.disk, 'list', () => {
+    throw new DiskFailure(FULL);
+  });
+  assert.deepEqual(new ReplicaBench(bench.disk, bench.machine).open(), {
+    ok: false,
+    error: { kind: 'disk', error: FULL },
+  });
+});
+
+test('a kept store that cannot be read is a failure of the disk, and not a state behind the log', (t) => {
+  ToyMachine.hasStreams = true;
+  t.after(() => Object.assign(ToyMachine, { hasStreams: false }));
+  const again = new ReplicaBench(stateBehind().disk);
+  t.mock.method(again.machine.kept, 'get', () => {
+    throw new DiskFailure(FULL);
+  });
+  assert.deepEqual(again.open(), { ok: false, error: { kind: 'disk', error: FULL } });
+});

@@ -1,6 +1,7 @@
 /** Which snapshot files are removed. A removal must not hit a new file, however long a call to the disk takes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { DiskFailure } from '../../src/journal/journal-error.ts';
 import { MemoryDisk } from '../../src/journal/memory-disk.ts';
 import { DiskRoom } from '../../src/replica/disk-room.ts';
 import { SnapshotExchange, type SnapshotExchangePorts } from '../../src/replica/snapshot-exchange.ts';
@@ -135,4 +136,16 @@ test('a persist that needs room waits until a stale or an unfinished file is gon
     exchange.tick();
     assert.deepEqual([disk.paths().length, persist.mock.callCount()], [0, 1]);
   }
+});
+
+test('a snapshot directory that cannot be listed is reported, and the replica goes on', (t) => {
+  const disk = diskWith(path);
+  const error = { kind: 'failed', path: 'snapshot', detail: 'EIO' } as const;
+  const events: object[] = [];
+  const exchange = exchangeOn(disk, { observer: { observe: (event) => events.push(event) } });
+  t.mock.method(disk, 'list', () => {
+    throw new DiskFailure(error);
+  });
+  exchange.removeStale(index);
+  assert.match(JSON.stringify(events), /snapshotFailed.*the disk failed on snapshot \(EIO\)/);
 });

@@ -1,4 +1,4 @@
-/** What becomes of a group of which no survivor has an entry (RC6). */
+/** What a recovery does with a group, and when it refuses. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RAFT_SURVIVORS } from '@synod/consensus';
@@ -69,4 +69,35 @@ test('RC9 a plan names the removal that it takes back, and is refused if group 0
     assert.deepEqual([reinstated, obstacles], ['y', []]);
   assert.match(planWith(9, {}).obstacles.join(), /^Only y can still serve.* Upgrade w, or stop it/);
   assert.deepEqual(planWith(9, {}, null).obstacles, []);
+});
+
+/** The survivors y and z of five voters. The log of y is the better one, and all its entries are of term 3. */
+function planOfTwo(ofY: object, ofZ: { epoch: number; lastEpoch: number }) {
+  const memberships = [{ voters: [...'vwxyz'], outgoingVoters: [], learners: [], learnersNext: [] }];
+  const reportOf = (id: string, { epoch, lastEpoch }: typeof ofZ, more = {}) => {
+    const epochStarts = [{ index: 1, epoch: lastEpoch }];
+    const position = { epoch, lastIndex: 5, lastEpoch, memberships, epochStarts };
+    const groups = [{ name: '', number: 0, founders: [], hosts: [], copy: { position, ...more } }];
+    return { id, name: id, appliedIndex: 1, members: [], groups };
+  };
+  return planRecovery([reportOf('z', ofZ), reportOf('y', { epoch: 3, lastEpoch: 3 }, ofY)] as never, {
+    rules: RAFT_SURVIVORS,
+    givenUp: [],
+  });
+}
+
+test('RC2 no log is chosen if two contradict each other, and either may be committed', () => {
+  assert.partialDeepStrictEqual(planOfTwo({}, { epoch: 2, lastEpoch: 2 }).groups, [
+    { outcome: 'forced', from: 1 },
+  ]);
+  // A leader of term 4 may have committed the entries of z.
+  const { groups, obstacles } = planOfTwo({}, { epoch: 4, lastEpoch: 2 });
+  assert.equal(groups[0]?.outcome, 'refused');
+  assert.match(obstacles.join(), /contradict each other.*Stop y or the others/);
+});
+
+test('RC2 a worse log is not chosen because the best one has no store', () => {
+  const { groups, obstacles } = planOfTwo({ awaitsState: true }, { epoch: 2, lastEpoch: 2 });
+  assert.equal(groups[0]?.outcome, 'refused');
+  assert.match(obstacles.join(), /y has the best log.*its store was set aside/);
 });

@@ -13,8 +13,17 @@ const GROUP = { name: 'files', number: 1, founders: [SELF!], hosts: [] };
 const votersOf = (...voters: (typeof SELF)[]) => simpleMembership({ voters: voters as never, learners: [] });
 const emptyRecord = () => new RecoveryRecord({ read: () => undefined, write() {} });
 
+interface Contribution {
+  /** What this survivor gives to another. */
+  readonly entries?: readonly unknown[];
+  /** The survivor whose entries this one fetches. */
+  readonly contributor?: {
+    ask<Input, Output>(question: Question<Input, Output>, input: Input): Promise<Output>;
+  };
+}
+
 /** It leads the group alone and confirms reads, while its journal has a change to the `next` voters. */
-function changingLeader(next: ReturnType<typeof votersOf>) {
+function changingLeader(next: ReturnType<typeof votersOf>, { entries, contributor }: Contribution = {}) {
   const answers = new Map<string, (input: unknown) => unknown>();
   const membership = votersOf(SELF);
   const log = { epoch: 1, lastIndex: 5, commitIndex: 4 };
@@ -26,6 +35,7 @@ function changingLeader(next: ReturnType<typeof votersOf>) {
     restart() {},
     copies: {
       groups: [GROUP],
+      contribution: () => entries,
       copyOf: () => ({ position: { ...log, memberships: [membership, next] } }),
       report: (copyOf: (group: object) => object) => ({
         ...{ id: SELF, name: 'm1', appliedIndex: 1, members: [] },
@@ -39,7 +49,10 @@ function changingLeader(next: ReturnType<typeof votersOf>) {
         membersChanged() {},
       },
       copies: { refresh() {}, catchUp: () => true, copies: () => [{ name: GROUP.name, status }] },
-      members: { serve: ({ name }: { name: string }, answer: () => unknown) => answers.set(name, answer) },
+      members: {
+        serve: ({ name }: { name: string }, answer: () => unknown) => answers.set(name, answer),
+        ask: (_member: string, question: never, input: never) => contributor?.ask(question, input),
+      },
       log: { warn() {} },
       sleep: async () => {},
       inBackground() {},
@@ -48,12 +61,14 @@ function changingLeader(next: ReturnType<typeof votersOf>) {
   const ask = async <Input, Output>({ name }: Question<Input, Output>, input: Input) =>
     (await answers.get(name)!(input)) as Output;
   return {
+    ask,
+    record,
     async outcome() {
       const reports = [await ask(SURVIVOR.report, null)];
       return planRecovery(reports, { rules: PAXOS_SURVIVORS, givenUp: [] }).groups[0]!.outcome;
     },
     async force() {
-      const orders = [{ group: GROUP, epoch: 1, after: 4, contributors: [] }];
+      const orders = [{ group: GROUP, epoch: 1, after: 4, contributors: contributor ? [OTHER!] : [] }];
       await ask(SURVIVOR.fence, { run: 1, lost: [OTHER!, LOST!] });
       await ask(SURVIVOR.prepare, { run: 1, survivors: [SELF!], orders });
       await ask(SURVIVOR.force, { run: 1 });
@@ -100,4 +115,29 @@ test('RC8 a former host gets its position also from a survivor that was being re
   } as never).add([GROUP]);
   await asking;
   assert.deepEqual([record.facts.outdated, restarts], [[{ group: GROUP, start }], 1]);
+});
+
+test('RC2 the entries of another survivor reach the order whole, wherever a page ends', async () => {
+  const entryOf = (payload: string) => ({ index: 5, epoch: 1, kind: 'command', payload });
+  const fillsPage = 2 ** 20 - JSON.stringify([entryOf('')]).length;
+  for (const length of [1, fillsPage - 1, fillsPage, fillsPage + 1, 2 * fillsPage + 99]) {
+    const entries = [entryOf(''.padEnd(length, 'payload'))];
+    const other = changingLeader(votersOf(SELF), { entries });
+    const survivor = changingLeader(votersOf(SELF, OTHER, LOST), { contributor: other });
+    await survivor.force();
+    assert.ok(
+      JSON.stringify(survivor.record.facts.orders[0]?.entries) === JSON.stringify(entries),
+      `${length}`,
+    );
+  }
+});
+
+test('RC2 pages of the entries for two recoveries are not mixed', async () => {
+  const { ask } = changingLeader(votersOf(SELF), { entries: ['x'.repeat(2 ** 20)] });
+  const first = await ask(SURVIVOR.entries, { group: GROUP, after: 4, offset: 0 });
+  await ask(SURVIVOR.fence, { run: 2, lost: [] });
+  await assert.rejects(
+    ask(SURVIVOR.entries, { group: GROUP, after: 4, offset: first.length }),
+    /another recovery has begun/,
+  );
 });

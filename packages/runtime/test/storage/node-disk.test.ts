@@ -6,7 +6,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { DiskError } from '@synod/consensus';
+import type { DiskCallback, DiskError } from '@synod/consensus';
 import { diskContractSuite } from '@synod/consensus/test/journal/disk-contract-suite.ts';
 import { toDiskError } from '../../src/storage/disk-error.ts';
 import { NodeDisk } from '../../src/storage/node-disk.ts';
@@ -183,5 +183,36 @@ test('a rename and a removal that succeed without null, as in Deno, are synced',
   } finally {
     context.mock.restoreAll();
     syncBuiltinESMExports();
+  }
+});
+
+test('a failed call of the system fails its operation, although a later sync would succeed', async (context) => {
+  const bytes = [Uint8Array.of(1)];
+  const cases: Record<string, (disk: NodeDisk, done: DiskCallback) => void> = {
+    writevSync: (disk, done) => disk.writeDurably('old', 0, bytes, done),
+    writev: (disk, done) => disk.create('new', 1, done),
+    // Linux reports a failed write to the disk only once.
+    fdatasync: (disk, done) => disk.create('new', 4 * 2 ** 20, done),
+    ftruncate: (disk, done) => disk.truncate('old', 0, done),
+    rename: (disk, done) => disk.rename('old', 'new', done),
+  };
+  for (const [call, operate] of Object.entries(cases)) {
+    const directory = scratchDirectory(context);
+    writeFileSync(join(directory, 'old'), 'text');
+    const disk = new NodeDisk(directory);
+    context.mock.method(fs, call as 'rename', (...args: unknown[]) => {
+      const [error, done] = [Object.assign(new Error('EIO'), { code: 'EIO' }), args.at(-1)];
+      if (typeof done !== 'function') throw error;
+      setImmediate(() => done(error));
+    });
+    syncBuiltinESMExports();
+    try {
+      const error = await new Promise<DiskError | undefined>((done) => operate(disk, done));
+      assert.equal(error?.kind, 'failed', call);
+    } finally {
+      context.mock.restoreAll();
+      syncBuiltinESMExports();
+      disk.close();
+    }
   }
 });

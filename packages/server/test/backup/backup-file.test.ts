@@ -200,3 +200,12 @@ test('a restoration keeps the link to another disk, if that is empty', async () 
   assert.equal((await restore()).code, 0);
   assert.equal(realpathSync(link), realpathSync(disk));
 });
+
+test('a restoration does not replace a data directory that is a link', async () => {
+  const path = fileWith(whole);
+  mkdirSync(`${path}.disk`);
+  symlinkSync(`${path}.disk`, `${path}.x`);
+  const { stderr } = await run(['snapshot', 'restore', path, '--data-dir', `${path}.x`]);
+  assert.match(stderr, /is a link, or where a disk is mounted/);
+  assert.equal(realpathSync(`${path}.x`), realpathSync(`${path}.disk`));
+});

@@ -369,11 +369,7 @@ test('B12 pruning spares a log that an unreadable backup needs, and the packs of
   const old = await newRepository(t, [KEY]);
   await old.create([], { isScheduled: true });
   const both = await newRepository(t, [`${KEY}!`, KEY], old.directory);
-  const member = memberWith([runOf(noise(1, 1000))]);
-  const begun = await member.begin({ allowsGaps: false });
-  const parts = [{ ...begun.parts[0]!, span: { log: 'wal', branch: 0, from: 0, to: 9 } }];
-  const begin = async () => ({ ...begun, parts });
-  const { id } = await both.create([], { isScheduled: true, member: { ...member, begin } });
+  const { id } = await both.create([], { isScheduled: true, member: await memberWithLog(1) });
   await both.create([]);
   await prune(both.repository, [id]);
   const kept = () => ['logs', 'packs'].flatMap(both.files);
@@ -505,4 +501,76 @@ test('what root writes belongs to the owner of the target', {
       assert.deepEqual([found.uid, found.gid, found.mode & 0o067], [1234, 2345, mode === 0o770 ? 0o060 : 0]);
     }
   }
+});
+
+/** A member whose only part is a log. */
+async function memberWithLog(seed: number): Promise<BackupActions> {
+  const member = memberWith([runOf(noise(seed, 1000))]);
+  const begun = await member.begin({ allowsGaps: false });
+  const parts = [{ ...begun.parts[0]!, span: { log: 'wal', branch: 0, from: 0, to: 9 } }];
+  return { ...member, begin: async () => ({ ...begun, parts }) };
+}
+
+test('B9 a kept log and its packs go with the last older backup, and no earlier', async (t) => {
+  const { create, repository, files, has } = await newRepository(t);
+  const oldest = await create([], { isScheduled: true });
+  const middle = await create([], { isScheduled: true, member: await memberWithLog(1) });
+  const newest = await create([runOf(noise(2, 1000))], { isScheduled: true });
+  const counts = () => [files('logs').length, files('packs').length];
+  await prune(repository, [middle.id]);
+  assert.deepEqual(counts(), [1, 2]);
+  await prune(repository, [oldest.id]);
+  assert.deepEqual(counts(), [0, 1]);
+  await has(newest, noise(2, 1000));
+});
+
+test('B9 a backup whose log is damaged can be pruned, but one whose log cannot be kept stays', async (t) => {
+  const { create, repository, directory, files } = await newRepository(t);
+  await create([], { isScheduled: true });
+  const { id } = await create([], { isScheduled: true, member: await memberWithLog(1) });
+  const failing = t.mock.method(repository, 'page', () => Promise.reject(new Error('no answer')));
+  await assert.rejects(prune(repository, [id]), /no answer/);
+  assert.ok((await repository.ids()).includes(id));
+  failing.mock.restore();
+  truncateSync(join(directory, files('packs')[0]!), 5);
+  const again = await newRepository(t, [], directory);
+  assert.deepEqual((await prune(again.repository, [id])).removed, [id]);
+});
+
+test('B11 packs whose lock was not extended give a warning, and the next backup extends them', async (t) => {
+  const { create, repository } = await newRepository(t);
+  const untilMs = Date.now() + 30 * 86_400_000;
+  repository.target.retentionOf = async () => ({ mode: 'COMPLIANCE', untilMs });
+  repository.target.retain = () => Promise.reject(new TargetRefusal('denied'));
+  const warn = t.mock.fn<NonNullable<BackupOrder['warn']>>();
+  await create([runOf(noise(1, 1000))], { warn });
+  const [text, fault] = warn.mock.calls[0]!.arguments;
+  assert.match(text, /^The older files .* lose their lock.*s3:PutObjectRetention/);
+  assert.deepEqual(fault, { isCertain: true });
+  const extended: string[] = [];
+  repository.target.retain = async (path) => void extended.push(path);
+  const { packs } = await repository.manifest((await create([runOf(noise(1, 1000))])).id);
+  assert.deepEqual(
+    extended,
+    Object.keys(packs).map((pack) => `packs/${pack}`),
+  );
+});
+
+test('a repository.json of another program is not overwritten', async (t) => {
+  const directory = temporaryDirectory(t);
+  const path = join(directory, 'repository.json');
+  writeFileSync(path, 'not ours');
+  await assert.rejects(newRepository(t, [], directory), /is not a file of Synod/);
+  assert.equal(readFileSync(path, 'utf8'), 'not ours');
+});
+
+test('B4 no pack is removed while the target refuses to give a manifest', async (t) => {
+  const { create, directory, has } = await newRepository(t);
+  const backup = await create([runOf(noise(1, 1000))]);
+  const { repository } = await newRepository(t, [], directory);
+  const read = repository.target.read.bind(repository.target);
+  repository.target.read = (path, ...more) =>
+    path.includes(backup.id) ? Promise.reject(new TargetRefusal('denied')) : read(path, ...more);
+  assert.match((await prune(repository, [])).hindrance!, /cannot be read \(denied\), so nobody knows/);
+  await has(backup, noise(1, 1000));
 });

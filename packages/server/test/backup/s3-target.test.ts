@@ -1,6 +1,7 @@
 /** The client of S3 and Amazon's credential chain, against mocks. Amazon's host names lead to the mock through a mock of a proxy. */
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -199,6 +200,31 @@ isolatedTest(import.meta, 'a bucket as a target', async (t) => {
     await open(DIRECT).write('file', Buffer.from('same'));
     await assert.rejects(open(DIRECT).write('file', Buffer.from('other')), TargetRefusal);
     await assert.rejects(open(DIRECT).remove('file'), TargetRefusal);
+  });
+
+  await t.test('B11 a lock that the store will not change counts only if it lasts long enough', async () => {
+    const retention = (mode: string, untilMs: number) =>
+      `<Retention xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><Mode>${mode}</Mode><RetainUntilDate>${new Date(untilMs).toISOString()}</RetainUntilDate></Retention>`;
+    const digestOf = (mode: string) => hash('md5', retention(mode, 2000), 'base64');
+    /** The store extends a lock only in the mode that it accepts. @returns the digests of the attempts */
+    async function extend(present: string, accepted = 'none'): Promise<unknown[]> {
+      const attempts: unknown[] = [];
+      store = ({ method, headers }) => {
+        if (method === 'GET') return [200, present];
+        attempts.push(headers['content-md5']);
+        const answer = { 'x-amz-version-id': '1' };
+        return attempts.at(-1) === digestOf(accepted) ? [200, ''] : [403, error('AccessDenied'), answer];
+      };
+      await open(DIRECT).retain!('file', { mode: 'GOVERNANCE', untilMs: 2000 });
+      return attempts;
+    }
+    assert.deepEqual(await extend(retention('GOVERNANCE', 1000), 'GOVERNANCE'), [digestOf('GOVERNANCE')]);
+    assert.deepEqual(await extend(retention('COMPLIANCE', 2000)), [digestOf('GOVERNANCE')]);
+    assert.deepEqual(
+      await extend(retention('COMPLIANCE', 1000), 'COMPLIANCE'),
+      ['GOVERNANCE', 'COMPLIANCE'].map(digestOf),
+    );
+    await assert.rejects(extend(retention('GOVERNANCE', 1000)), TargetRefusal);
   });
 
   await t.test(

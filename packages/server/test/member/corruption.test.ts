@@ -182,6 +182,8 @@ for (const protocol of PROTOCOLS) {
       loseStore(victim);
       Object.assign(victim.config, { autoRepair: false });
       await assert.rejects(cluster.start(victim), /the log begins after entry \d+.*synod rebuild/);
+      const rebuild = ['rebuild', '--data-dir', victim.config.dataDirectory, '--from-journal', '--yes'];
+      assert.match((await run(t, rebuild)).stderr, /the journal begins after entry \d+: it no longer has/);
       Object.assign(victim.config, { autoRepair: true });
       await cluster.startRepaired(victim);
       await assertEqual(cluster);

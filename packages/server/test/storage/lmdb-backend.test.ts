@@ -3,13 +3,15 @@
  * disk.
  */
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import fs, { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type ScanOptions, TABLE } from '@synod/coordination';
 import { rowKey } from '@synod/coordination/keyspace/row.ts';
 import { encodeMeta, META_KEY } from '@synod/coordination/state/meta-row.ts';
+import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import { type BackendUnderTest, backendContract } from '../../../coordination/test/backend/contract-suite.ts';
 import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
 import { prepareStoreFile } from '../../src/engine/storage/store-file.ts';
@@ -244,3 +246,29 @@ test('a store closes while commits wait for their turn', async () => {
   await dispose();
   assert.deepEqual(ended, [1]);
 });
+
+for (const [call, fake, message] of [
+  ['statfsSync', () => ({ bsize: 4096, blocks: 1000, bavail: 1 }), /a copy of the store needs/],
+  ['renameSync', () => assert.fail('EIO'), /EIO/],
+] as const)
+  test(`after a defragmentation that ends at ${call}, writes go to the store that the next start opens`, async (t) => {
+    const directory = scratchDirectory(t);
+    const backend = new LmdbBackend({ directory });
+    const write = async (key: number) => {
+      backend.put(TABLE.revisions, Uint8Array.of(key), new Uint8Array(2000));
+      assert.ifError(await new Promise((resolve) => backend.commit(resolve)));
+    };
+    await write(1);
+    const mocked = t.mock.method(fs, call, fake as never);
+    syncBuiltinESMExports();
+    const error = await new Promise((resolve) => backend.defragment(resolve));
+    mocked.mock.restore();
+    syncBuiltinESMExports();
+    await write(2);
+    await backend.close();
+    const again = new LmdbBackend({ directory });
+    const lengths = [1, 2].map((key) => again.get(TABLE.revisions, Uint8Array.of(key))?.length);
+    await again.close();
+    assert.match(String(error), message);
+    assert.deepEqual(lengths, [2000, 2000]);
+  });

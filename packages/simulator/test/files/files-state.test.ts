@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { FileRefusalCode } from '@synod/coordination/files/model/file-refusal.ts';
 import { EMPTY_ETAG, type ListedVersion } from '@synod/coordination/files/model/file-values.ts';
-import { DAY_MS, PART_BYTES_MIN, UNNAMED_MS } from '@synod/coordination/files/model/limits.ts';
+import { DAY_MS, PART_BYTES_MIN, REVISED_IN, UNNAMED_MS } from '@synod/coordination/files/model/limits.ts';
 import { UNMETERED } from '@synod/coordination/state/apply-meter.ts';
 import { drawChange, drawListing, drawPlace, SIMULATED_BUCKETS } from '../../src/files/drawn-changes.ts';
 import { describeEntry, type KnownChange, ReferenceNames } from '../../src/files/reference-names.ts';
@@ -312,4 +312,31 @@ test('AD15 a change of a deep key counts for more of its turn', (t) => {
     return mock.calls.reduce((keys, call) => keys + call.arguments[0], 0);
   });
   assert.ok(deep! > 10 * flat!, `${deep} and ${flat}`);
+});
+
+test('new attributes of an older version change only that version', () => {
+  const files = new LoneState();
+  files.change('configureBucket', { bucket, versioning: 'enabled' });
+  const [, middle] = ['one', 'two', 'three'].map((etag) => files.put('a', etag));
+  files.change('patch', { bucket, key: 'a', versionId: middle!.versionId, patch: { tag: 'kept' } });
+  assert.deepEqual(
+    versionsOf(files).map(({ kind, file }) => [kind, file.etag, file.attributes['tag']]),
+    [
+      ['file', 'three', undefined],
+      ['file', 'two', 'kept'],
+      ['file', 'one', undefined],
+    ],
+  );
+});
+
+test('a repeated move has no second effect in a cluster that still has an earlier release', () => {
+  const files = new LoneState(REVISED_IN - 1);
+  const move = (token: string) => files.change('move', { ...pair('a', 'b'), token });
+  files.put('a', 'first');
+  move('one');
+  files.put('a', 'second');
+  move('one');
+  assert.deepEqual(files.all(), ['a=second', 'b=first']);
+  move('two');
+  assert.deepEqual(files.all(), ['b=second']);
 });

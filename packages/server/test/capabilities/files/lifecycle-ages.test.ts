@@ -1,11 +1,11 @@
-/** From which moment lifecycle rules and conditions count the age of a file that was moved. */
+/** From which moment lifecycle rules and conditions count the age of an upload, or of a file that was moved. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryBackend } from '@synod/coordination';
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
 import type { FileChanges } from '@synod/coordination/files/model/file-changes.ts';
 import { EMPTY_BODY } from '@synod/coordination/files/model/file-values.ts';
-import { DAY_MS } from '@synod/coordination/files/model/limits.ts';
+import { DAY_MS, PAGE_ENTRIES_MAX } from '@synod/coordination/files/model/limits.ts';
 import { filesCommand } from '@synod/coordination/files/state/files-module.ts';
 import { FilesState } from '@synod/coordination/files/state/files-state.ts';
 import { UNMETERED } from '@synod/coordination/state/apply-meter.ts';
@@ -113,4 +113,22 @@ test('a cache that asks by time does not keep a file that an older one has repla
   assert.deepEqual([asks('if-modified-since', cachedMs), asks('if-modified-since', ownMs)], [false, true]);
   assert.throws(() => asks('if-unmodified-since', cachedMs), { code: 'preconditionFailed' });
   asks('if-unmodified-since', ownMs);
+});
+
+test('a sweep aborts the old uploads of its prefix on every page, and no others', async () => {
+  const files = new DatedBucket(
+    '<Filter><Prefix>tmp/</Prefix></Filter><AbortIncompleteMultipartUpload><DaysAfterInitiation>2</DaysAfterInitiation></AbortIncompleteMultipartUpload>',
+  );
+  const begin = (key: string) => files.change('beginUpload', { bucket, key, attributes: {} });
+  begin('kept');
+  // The page ends between two uploads of one key.
+  for (let count = 0; count <= PAGE_ENTRIES_MAX; count++) begin('tmp/old');
+  files.nowMs += DAY_MS;
+  begin('tmp/young');
+  await files.after(1);
+  const { entries } = files.state.answer('uploads', { bucket, prefix: '', limit: 10 }, files.nowMs);
+  assert.deepEqual(
+    entries.map(({ key }) => key),
+    ['kept', 'tmp/young'],
+  );
 });

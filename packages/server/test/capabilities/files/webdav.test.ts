@@ -233,3 +233,19 @@ test('a condition is decided when the upload ends, not when it begins', async ()
     assert.equal((await answerOf(slow.end('slow'))).status, 412);
   }
 });
+
+test('a copy of depth 0 replaces its destination with an empty folder, unless that is forbidden', async () => {
+  await dav.play([
+    ['MKCOL /shallow', 201],
+    ['MKCOL /shallow/from', 201],
+    ['PUT /shallow/from/a', 201],
+    ['MKCOL /shallow/to', 201],
+    ['PUT /shallow/to/b', 201],
+    ['COPY /shallow/from', 412, to('/shallow/to', { depth: '0', overwrite: 'F' })],
+    ['COPY /shallow/from', 403, to('/shallow/from', { depth: '0' })],
+    ['GET /shallow/to/b', 200],
+    ['COPY /shallow/from', 204, to('/shallow/to', { depth: '0' })],
+    ['GET /shallow/from/a', 200],
+  ]);
+  assert.deepEqual(await listing('/shallow/to'), ['/shallow/to/']);
+});
