@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ALL_AFTER, type AuthCommand, type Caller, type CommandResult, key } from '@synod/coordination';
 import { byCodePoints } from '../../src/auth/accounts.ts';
+import { topicsModule } from '../../src/topics/topics-module.ts';
 import { MachineUnderTest } from '../machine/machine-under-test.ts';
 
 type Change = AuthCommand extends infer One ? (One extends AuthCommand ? Omit<One, 'module'> : never) : never;
@@ -225,4 +226,16 @@ test('names are listed in the order of their UTF-8 bytes', () => {
   const names = ['\u{1F600}', '\uffff', 'z', 'a', 'aa', 'é', '\ud7ff', '\ue000', ''];
   const expected = [...names].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
   assert.deepEqual([...names].sort(byCodePoints), expected);
+});
+
+test('A3 only root and members may put a publication to a topic into the log', () => {
+  const subject = new MachineUnderTest();
+  subject.run({ module: 'versions', kind: 'raise', version: topicsModule.since! });
+  run(subject, ...ENABLED, { kind: 'addUser', user: 'ann', passwordHash: undefined });
+  const publish = { module: 'topics', kind: 'publish', invocation: '', stream: '', messages: [] } as const;
+  const callers = [undefined, { ...ROOT_CALLER, name: 'ann' }, ROOT_CALLER, { kind: 'member' }] as const;
+  assert.deepEqual(
+    callers.map((caller) => outcome(subject.runFor(caller, publish)[0])),
+    ['userEmpty', 'permissionDenied', 'published', 'published'],
+  );
 });

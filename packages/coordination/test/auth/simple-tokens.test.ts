@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimpleTokens } from '@synod/coordination';
+import { SIMPLE_TOKENS_MAX } from '../../src/limits.ts';
 
 function world() {
   const state = { nowMs: 0, authRevision: 3 };
@@ -50,4 +51,17 @@ test('A7 tokens are invalid after a new password, after auth was disabled, and a
   signedIn('v', 'c.3');
   tokens.forgetAll();
   assert.equal(tokens.find('c.3'), undefined);
+});
+
+test('at the limit of tokens, a sign-in ends the token that was idle longest', () => {
+  const { state, tokens, signedIn } = world();
+  for (let at = 0; at < SIMPLE_TOKENS_MAX; at++) signedIn('u', `t.${at}`);
+  state.nowMs += 1000;
+  tokens.find('t.0');
+  signedIn('u', 'new');
+  assert.equal(tokens.count, SIMPLE_TOKENS_MAX);
+  assert.deepEqual(
+    ['t.0', 't.1', 't.2', 'new'].filter((text) => tokens.find(text) === undefined),
+    ['t.1'],
+  );
 });

@@ -190,6 +190,25 @@ test('T2 accepts only verified certificates with an allowed name', LIMIT, async 
   assert.equal((await common.ask(common.authority.issue({ commonName: 'm2\nCN=m1' }))).text, '');
 });
 
+test('T2 a dialer accepts only a server with an allowed name', LIMIT, async (t) => {
+  const { authority, folder, port } = await world(t);
+  const dial = (name: string) =>
+    new SecureDialer({
+      own: folder.issued('dialer', authority.issue()),
+      authoritiesFile: folder.write('ca.pem', authority.certificate),
+      allowedNames: { kind: 'commonName', names: [name] },
+      requiresCertificate: true,
+      commonNameIsUser: false,
+      checksAddress: false,
+      versionMin: 'TLSv1.2',
+    }).dial({ host: '127.0.0.1', port, isSecure: true }, t.signal);
+  (await dial('member')).destroy();
+  await assert.rejects(
+    dial('other').then((socket) => socket.destroy()),
+    /none of the names that are let in \(other\)/,
+  );
+});
+
 test(
   'T3 files are read again at each handshake; while they cannot be read, connections are refused',
   LIMIT,

@@ -8,6 +8,8 @@ import { senderOf } from '../../src/base/passwords/sign-in-pace.ts';
 import type { Host } from '../../src/host/host.ts';
 import { SIGN_IN_IDLE_MS, SIGN_IN_LIFE_MS } from '../../src/host/page-calls/limits.ts';
 import { SignIns } from '../../src/services/dashboard/http/sign-ins.ts';
+import { SETTINGS as CONSUL_SETTINGS, clientOf } from '../capabilities/consul/consul-client.ts';
+import { TEST_SETTINGS } from '../capabilities/zookeeper/served-cluster.ts';
 import { TestCluster } from '../member/test-cluster.ts';
 import { callNames } from './call-names.ts';
 import { DashboardClient, SETTINGS } from './dashboard-client.ts';
@@ -50,6 +52,21 @@ test('a dashboard changes nothing and gives no backup unless it is allowed to', 
   assert.equal(await page.member.client.get('a'), '1');
 });
 
+test('the dashboard shows znodes only to an identity of a scheme that ZooKeeper’s settings require', async (t) => {
+  for (const [scheme, statuses] of Object.entries({ digest: [403, 200], sasl: [403, 403] })) {
+    const zookeeper = { ...TEST_SETTINGS, requiredSchemes: [scheme] };
+    const { members } = await TestCluster.started(t, { size: 1, dashboard: SETTINGS, zookeeper });
+    const page = new DashboardClient(members[0]!);
+    const request = { path: '/', prefix: '/', from: '' };
+    for (const name of ['znode', 'znodes'])
+      assert.deepEqual(
+        await Promise.all(['', 'a:b'].map((digest) => page.status(name, { ...request, digest }))),
+        statuses,
+        `${name} ${scheme}`,
+      );
+  }
+});
+
 test('bad requests are refused', async (t) => {
   const page = await DashboardClient.started(t);
   const put = { key: 'a', value: '', modRevision: 0 };
@@ -82,6 +99,7 @@ describe('with authentication', () => {
       {
         size: 1,
         dashboard: SETTINGS,
+        consul: CONSUL_SETTINGS,
         onHost: (given) => {
           host = given;
         },
@@ -133,6 +151,25 @@ describe('with authentication', () => {
     const { users, roles } = await ann.call('accounts', {});
     assert.deepEqual(users, [{ name: 'ann', roles: ['ann'], hasPassword: true }]);
     assert.equal(roles.length, 1);
+  });
+
+  test('a user sees the session locks of readable keys, and their holders only with the right to sessions', async () => {
+    const consul = clientOf(stranger.member);
+    const asRoot = { token: 'root:secret' };
+    const created = await consul.send('PUT /v1/session/create', { ...asRoot, body: '{"Name":"payroll"}' });
+    const { ID } = JSON.parse(created.text);
+    for (const key of ['app/own/held', 'hidden/held'])
+      await consul.send(`PUT /v1/kv/${key}?acquire=${ID}`, asRoot);
+    const seenBy = async (page: DashboardClient) =>
+      (await page.call('locks', { filter: 'held' })).rows.map(
+        ({ name, contenders }) => `${name}: ${contenders.rows[0]!.label}`,
+      );
+    assert.deepEqual(await seenBy(ann), ['app/own/held: a session']);
+    assert.deepEqual(await seenBy(await stranger.signedIn('root')), [
+      'app/own/held: payroll on m1',
+      'hidden/held: payroll on m1',
+    ]);
+    for (const key of ['app/own/held', 'hidden/held']) await consul.send(`DELETE /v1/kv/${key}`, asRoot);
   });
 
   test('reads and changes need their permissions', async () => {

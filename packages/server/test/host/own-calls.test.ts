@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ownService } from '@synod/client/own-calls.ts';
-import { OwnCalls } from '../../src/host/own-calls.ts';
+import { STATUS } from '@synod/network/grpc/status.ts';
+import { answered, OwnCalls, requireRights } from '../../src/host/own-calls.ts';
 
 const SERVICE = ownService<{ open(input: object): object; closed(input: { name: string }): object }>({
   name: 'toy',
@@ -40,4 +41,11 @@ test('an undeclared action and an input without its fields reach no handler', as
   await assert.rejects(call('closed', { name: 1 }), /needs a text as `name`/);
   await assert.rejects(call('closed', null), /needs a text as `name`/);
   assert.deepEqual(await call('closed', { name: 'n' }), { name: 'n' });
+});
+
+test('A5 a caller that was signed out is told to sign in again, not that it lacks a right', () => {
+  const reason = { code: 'authRevisionOld' } as const;
+  const signInAgain = { status: STATUS.unauthenticated, message: /sign in again/ };
+  assert.throws(() => requireRights(reason, 'a right'), signInAgain);
+  assert.throws(() => answered({ kind: 'failure', reason }), signInAgain);
 });

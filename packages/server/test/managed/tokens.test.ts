@@ -91,6 +91,12 @@ test('MC2: a refused token changes neither the cluster nor the machine', async (
     assert.match(await first.synod('member list'), /m2,.*true/);
   });
   assert.match(await first.synod('token list'), new RegExp(`expired[^]*${parsed.id} +voter`));
+  await t.test('--keep-agents lets only a token for agents expire, and revokes any other', async () => {
+    for (const token of [agent, good]) await first.synod(`token revoke ${token} --keep-agents`);
+    const list = await first.synod('token list');
+    assert.match(list, new RegExp(`${parseJoinToken(agent, 'agent').id} +agent .*expired`));
+    assert.ok(!list.includes(parsed.id), list);
+  });
   for (const path of globSync(`${first.directory}/**`).filter(
     (one) => statSync(one).isFile() && !/reserve/.test(one),
   )) {

@@ -370,6 +370,19 @@ test('a missing or invalid key for web tokens ends the start with an explanation
   }
 });
 
+test('a permission of an unknown type and a password that bcrypt would cut are refused', LIMIT, async (t) => {
+  const [member] = (await TestCluster.started(t, { size: 1 })).members;
+  const client = clientOf(t, member!);
+  const texts = await client.texts(
+    ['Auth/RoleAdd', { name: 'r' }],
+    ['Auth/RoleGrantPermission', { name: 'r', perm: { permType: 3n, key: ALLOWED_KEY } }],
+    ['Auth/UserAdd', { name: 'u', password: 'é'.repeat(36) }],
+    ['Auth/UserChangePassword', { name: 'u', password: `${'é'.repeat(36)}x` }],
+  );
+  assert.match(texts.join(), /^OK,etcdserver: invalid auth management,OK,.*72 bytes$/);
+  assert.deepEqual((await client.call('Auth/RoleGet', { role: 'r' })).answer['perm'] ?? [], []);
+});
+
 test('A13 every call of etcd has a required level, and a call without one needs root', () => {
   const known = WIRE_RPCS.map(({ path }) => path);
   const health = ['Check', 'List', 'Watch'].map((method) => `/grpc.health.v1.Health/${method}`);

@@ -1,9 +1,13 @@
 /** Consul's tokens and policies, and the rights to services, nodes, sessions and events that they give. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { MEMBER_CALLER } from '@synod/coordination';
+import { authModule } from '@synod/coordination/auth/auth-module.ts';
 import { aclRoutes } from '../../../src/capabilities/consul/acl/acl-routes.ts';
 import { ANONYMOUS } from '../../../src/capabilities/consul/acl/token-users.ts';
 import { CONSUL_ROUTES } from '../../../src/capabilities/consul/route-list.ts';
+import type { Host } from '../../../src/host/host.ts';
+import { submit } from '../../../src/host/service-calls.ts';
 import { AuthClient } from '../../member/auth-client.ts';
 import { type ConsulClient, clientOf, consulCluster, type Reply } from './consul-client.ts';
 
@@ -12,6 +16,7 @@ const ROOT = 'root:secret';
 const NODE = { Node: 'vault-node', Address: 'a', ID: '11111111-2222-3333-4444-555555555555' };
 
 let consul: ConsulClient;
+let host: Host;
 let session: string;
 const cleanUps: (() => unknown)[] = [];
 
@@ -43,7 +48,14 @@ async function expect(
 
 // Everything that others must not see or change has `vault` in its name.
 before(async () => {
-  const { members } = await consulCluster({ after: (job) => void cleanUps.push(job) });
+  const { members } = await consulCluster(
+    { after: (job) => void cleanUps.push(job) },
+    {
+      onHost: (given) => {
+        host = given;
+      },
+    },
+  );
   consul = clientOf(members[0]!);
   const etcd = new AuthClient(members[0]!);
   await etcd.texts(
@@ -161,6 +173,35 @@ test('to end a session needs the right to write its keys', LIMIT, async () => {
   const { ID } = JSON.parse((await ask(token, 'PUT /v1/session/create', { TTL: '1h' })).text);
   await expect(token, 200, [[`PUT /v1/session/renew/${ID}`], [`PUT /v1/session/destroy/${ID}`]]);
 });
+
+test(
+  'A5 a write whose user is signed out on its way counts only if its password is still right',
+  LIMIT,
+  async (t) => {
+    const { service } = host;
+    const submitTo = service.submitTo.bind(service);
+    const setPassword = async (password: string) => {
+      const passwordHash = await new Promise<string>((done) =>
+        host.passwords.hash(password, (hash) => done(hash!)),
+      );
+      const change = { module: 'auth', kind: 'changePassword', user: 'cook', passwordHash } as const;
+      await submit({ submitTo }, authModule, change, MEMBER_CALLER);
+    };
+    t.after(() => setPassword('words'));
+    const { mock } = t.mock.method(service, 'submitTo');
+    const register = { Name: 'Café', ID: 'late' };
+    // The same password with another salt also signs the user out.
+    for (const [next, status] of [
+      ['words', 200],
+      ['other', 403],
+    ] as const) {
+      const late: typeof submitTo = (...given) => void setPassword(next).then(() => submitTo(...given));
+      mock.mockImplementationOnce(late);
+      await expect('cook:words', status, [['PUT /v1/agent/service/register', { ...register, Port: status }]]);
+    }
+    assert.equal((await asRoot('/v1/agent/service/late'))['Port'], 200);
+  },
+);
 
 test('the most specific rule decides, and rights to all keys are none to services', LIMIT, async () => {
   const token = await tokenWith(

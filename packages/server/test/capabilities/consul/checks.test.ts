@@ -4,9 +4,11 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
+import { createServer as createHttpsServer } from 'node:https';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { after, before, type TestContext, test } from 'node:test';
 import { freePorts } from '@synod/network/test/free-ports.ts';
+import { TestAuthority } from '@synod/network/test/tls/test-authority.ts';
 import type { CheckTask } from '../../../src/capabilities/consul/checks/check-plan.ts';
 import { readPlan, writePlan } from '../../../src/capabilities/consul/checks/check-plan.ts';
 import { GuardedDialer } from '../../../src/capabilities/consul/checks/guarded-dialer.ts';
@@ -98,6 +100,22 @@ test('http: the status decides, and redirects are followed', LIMIT, async () => 
     /POST mine$/,
   );
 });
+
+test(
+  'https: a server with an unknown certificate gets no request, unless the check skips the verification',
+  LIMIT,
+  async () => {
+    const { certificate: cert, key } = new TestAuthority().issue();
+    const paths: unknown[] = [];
+    const port = await opened(
+      createHttpsServer({ cert, key }, ({ url }, response) => response.end(String(paths.push(url)))),
+    );
+    assert.match(await outcome(httpTask(`https://${HOST}:${port}/verified`)), /^critical: .*certificate/);
+    const tls = { serverName: '', isUnverified: true };
+    assert.match(await outcome(httpTask(`https://${HOST}:${port}/unverified`, { tls })), /^passing/);
+    assert.deepEqual(paths, ['/unverified']);
+  },
+);
 
 const redirectingTo = (location: string): Promise<number> =>
   opened(createHttpServer((_, response) => response.writeHead(302, { location }).end()));

@@ -20,6 +20,7 @@ const [rootKey, dropKey] = await Promise.all([
 for (const line of [
   'role add drop',
   'role grant-permission drop write --prefix //files/acls/',
+  'role grant-permission drop write --prefix //files/new-',
   'user grant-role drop drop',
   'auth enable',
 ])
@@ -86,12 +87,25 @@ test('a link of version 2 does one thing, for a time', async () => {
     [linkV2('GET /links/a%20b', { seconds: -5 }), DENIED],
     [linkV2('GET /links/a%20b', { key: dropKey }), DENIED],
     [linkV2('GET /links'), '400 InvalidRequest'],
+    [linkV2('GET /links/a%20b', { seconds: Number.POSITIVE_INFINITY }), DENIED],
   ]);
   const { text, headers } = await s3.ok(linkV2('GET /links/a%20b?response-content-disposition=inline'));
   assert.deepEqual(
     [text, headers['content-type'], headers['x-amz-meta-by'], headers['content-disposition']],
     ['one', 'text/csv', 'me', 'inline'],
   );
+});
+
+test('a link of version 4 is refused if it is incomplete, or valid for more than seven days', async () => {
+  const INVALID = '400 AuthorizationQueryParametersError';
+  const link = presigned(rootKey, s3, 'GET /links/upgraded');
+  const lasting = (seconds: number) => link.replace('X-Amz-Expires=60', `X-Amz-Expires=${seconds}`);
+  await s3.play([
+    [link, 200],
+    [link.replace(/&X-Amz-Signature=.*/, ''), INVALID],
+    [lasting(7 * 86_400), '403 SignatureDoesNotMatch'],
+    [lasting(7 * 86_400 + 1), INVALID],
+  ]);
 });
 
 test('a form stores only what its policy allows', async () => {
@@ -110,6 +124,7 @@ test('a form stores only what its policy allows', async () => {
     [DENIED, formOf({ ...good, ...signedFields(conditions, { key: dropKey }) })],
     ['403 SignatureDoesNotMatch', formOf({ ...good, policy: signedFields([])['policy']! })],
     ['400 InvalidPolicyDocument', formOf({ ...good, ...signedFields([['ends-with', '$key', 'a']]) })],
+    ['400 InvalidPolicyDocument', formOf({ ...good, policy: 'ew==', signature: signV2(rootKey, 'ew==') })],
     ['400 InvalidArgument', formOf({ ...good, KEY: 'other/a' })],
     ['400 InvalidArgument', formOf(good, 'data', '')],
     ['400 EntityTooSmall', formOf(good, '1')],
@@ -217,6 +232,44 @@ test('public-read opens one object under one name, and none of its past', async 
   ]);
 });
 
+test('a new bucket is public only if its creator may read it, and its ownership allows ACLs', async () => {
+  await drop.play([
+    ['PUT /new-public', DENIED, PUBLIC],
+    ['PUT /new-private', 200],
+  ]);
+  await root.play([
+    [
+      'PUT /new-public',
+      '400 AccessControlListNotSupported',
+      { ...PUBLIC, 'x-amz-object-ownership': 'BucketOwnerEnforced' },
+    ],
+    ['HEAD /new-public', 404],
+    ['PUT /new-public', 200, PUBLIC],
+    ['PUT /new-public/a', 200],
+  ]);
+  await s3.play([
+    ['GET /new-public', 200],
+    ['GET /new-public/a', DENIED],
+    ['PUT /new-public/b', DENIED],
+    ['GET /new-private', DENIED],
+  ]);
+});
+
+test('a grant that would not be enforced is refused, and opens nothing', async () => {
+  const open = await root.text('/links/upgraded?acl');
+  await root.ok('PUT /links/granted');
+  const others = [
+    open.replace('>READ<', '>WRITE<'),
+    open.replace('AllUsers', 'AuthenticatedUsers'),
+    open.replace('>FULL_CONTROL<', '>READ<'),
+    open.replaceAll('<ID>', '<ID>other'),
+  ];
+  await root.play(
+    others.map((acl) => ['PUT /links/granted?acl', '400 AccessControlListNotSupported', {}, acl]),
+  );
+  await s3.play([['GET /links/granted', DENIED]]);
+});
+
 test('a policy opens what it names', async () => {
   for (const key of ['pub/a', 'pub2', 'img/x/1.png', 'img/1.png.txt']) await root.ok(`PUT /site/${key}`);
   const policy = policyOf(
@@ -266,7 +319,10 @@ test('a policy that would not be enforced is refused, with its statement', async
     );
     assert.match(`${outcome} ${all('Message')}`, /^400 MalformedPolicy Statement 2 \("Odd"\)/);
   }
-  await root.play([['GET /site?policy', '404 NoSuchBucketPolicy']]);
+  await root.play([
+    ['PUT /site?policy', '400 MalformedPolicy', {}, policyOf(good).slice(0, -1)],
+    ['GET /site?policy', '404 NoSuchBucketPolicy'],
+  ]);
 });
 
 test('each switch of the public access block is enforced, and so is the ownership', async () => {
