@@ -65,6 +65,11 @@ for (const protocol of PROTOCOLS) {
     writeFileSync(file, readFileSync(file, 'latin1').replace('changes', 'charges'), 'latin1');
     members[0] = await replicate(counter(), options[0]!);
     assert.equal(await members[0].ask('changes'), count);
+    // So does a member whose state file is missing, while its log is trimmed.
+    await members[0].close();
+    rmSync(file);
+    members[0] = await replicate(counter(), options[0]!);
+    assert.equal(await members[0].ask('changes'), count);
   });
 }
 

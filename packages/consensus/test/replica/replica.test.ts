@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { latin1Encode } from '../../src/bytes/reader.ts';
 import type { Effect } from '../../src/core/effects.ts';
+import { DiskFailure } from '../../src/journal/journal-error.ts';
 import { PROPOSED_BYTES_A_TURN } from '../../src/replica/limits.ts';
 import { decodeForward, encodeForward } from '../../src/replica/proposal-queue.ts';
 import type { ReadBarrierFailure } from '../../src/replica/replica-api.ts';
+import { SnapshotExchange } from '../../src/replica/snapshot-exchange.ts';
 import { epoch, logIndex, NO_TICKET, ticket } from '../../src/vocabulary/numbers.ts';
 import { entries, PEER, ReplicaBench, textMessage } from './scripted-core.ts';
 
@@ -285,4 +287,17 @@ test('an input may come before any write: ticket 0 waits for nothing', () => {
   bench.replica.peerUnreachable(PEER);
   assert.deepEqual(bench.core.inputs, [{ kind: 'unreachable', peer: PEER }]);
   assert.deepEqual(bench.sentTexts(), ['hello']);
+});
+
+test('a failed read of a snapshot stops the replica, and a bug there is not taken for one', (t) => {
+  const bench = ReplicaBench.opened();
+  let thrown = new Error('a bug');
+  t.mock.method(SnapshotExchange.prototype, 'tick', () => {
+    throw thrown;
+  });
+  assert.throws(() => bench.replica.tick(), /a bug/);
+  thrown = new DiskFailure({ kind: 'failed', path: 'snapshot', detail: 'EIO' });
+  bench.replica.tick();
+  assert.match(JSON.stringify(bench.events.filter(({ kind }) => kind === 'fatal')), /snapshot \(EIO\)/);
+  assert.equal(bench.replica.submit(Uint8Array.of(1)), false);
 });

@@ -2,8 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memberId, PAXOS_SURVIVORS, simpleMembership } from '@synod/consensus';
+import { MemoryDisk } from '@synod/consensus/journal/memory-disk.ts';
+import { appendEntries, IDENTITY, open, SALT } from '@synod/consensus/test/journal/journal-harness.ts';
 import type { Question } from '../../src/control/questions.ts';
 import { OutdatedJournals } from '../../src/control/recovery/outdated-journals.ts';
+import { OwnCopies } from '../../src/control/recovery/own-copies.ts';
 import { planRecovery } from '../../src/control/recovery/recovery-plan.ts';
 import { RecoveryRecord } from '../../src/control/recovery/recovery-record.ts';
 import { SURVIVOR, Survivor } from '../../src/control/recovery/survivor.ts';
@@ -140,4 +143,27 @@ test('RC2 pages of the entries for two recoveries are not mixed', async () => {
     ask(SURVIVOR.entries, { group: GROUP, after: 4, offset: first.length }),
     /another recovery has begun/,
   );
+});
+
+test('RC2 a survivor gives the later entries of its journal as text, and does not take a foreign journal for none', () => {
+  const disk = Object.assign(new MemoryDisk(), { close() {} });
+  let identity = IDENTITY;
+  const ports = {
+    protocol: 'paxos',
+    machine: { state: () => ({ list: () => [] }) },
+    payloadText: { encode: (bytes: Uint8Array) => bytes.join() },
+    journalOf: () => ({ disk, clock: { nowMs: () => 0 }, identity, salt: SALT }),
+  };
+  const copies = new OwnCopies(ports as never, emptyRecord());
+  assert.deepEqual(copies.contribution(GROUP, 0), []);
+  appendEntries(open(disk), 1, 3);
+  disk.settle();
+  const later = open(disk).recovered.entries.slice(1);
+  assert.equal(later.length, 2);
+  assert.deepEqual(
+    copies.contribution(GROUP, 1),
+    later.map((entry) => ({ ...entry, payload: entry.payload.join() })),
+  );
+  identity = { ...IDENTITY, memberId: OTHER! };
+  assert.throws(() => copies.contribution(GROUP, 1), new RegExp(OTHER!));
 });

@@ -10,7 +10,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { makeDirectory } from '@synod/network/files/durable-files.ts';
+import { closeToOthers, makeDirectory, mayWriteIn } from '@synod/network/files/durable-files.ts';
 import { needsLinux } from '@synod/network/test/system-needs.ts';
 import { until } from '@synod/network/test/until.ts';
 import { lockFile } from '../../src/storage/kernel-lock.ts';
@@ -180,4 +180,47 @@ test('only the owner can read the lock file, and the whole path of a new or empt
   assert.equal(statSync(join(root, 'a/b/c', LOCK_FILE)).mode & 0o777, 0o600);
   assert.equal(statSync(join(root, 'a')).mode & 0o777, 0o700);
   taken.lock.release();
+});
+
+/** Makes a function of `node:fs` fail during the work. */
+function whileFailing<Result>(
+  t: TestContext,
+  call: 'fsyncSync' | 'chmodSync' | 'accessSync',
+  code: string,
+  work: () => Result,
+): Result {
+  const { mock } = t.mock.method(fs, call, () => {
+    throw Object.assign(new Error(code), { code });
+  });
+  syncBuiltinESMExports();
+  try {
+    return work();
+  } finally {
+    mock.restore();
+    syncBuiltinESMExports();
+  }
+}
+
+test('a parent that cannot be synced is accepted, but a sync that fails refuses the directory', (t) => {
+  const directory = join(scratch(t), 'data');
+  for (const code of ['EACCES', 'EINVAL', 'EROFS'])
+    whileFailing(t, 'fsyncSync', code, () => makeDirectory(directory));
+  assert.partialDeepStrictEqual(
+    whileFailing(t, 'fsyncSync', 'EIO', () => lockDataDirectory(directory)),
+    { ok: false, error: { kind: 'disk', directory } },
+  );
+  assert.deepEqual(readdirSync(directory), []);
+});
+
+test('a file of another owner keeps its mode, and any other failure to change it is thrown', (t) => {
+  const path = join(scratch(t), 'file');
+  writeFileSync(path, '');
+  fs.chmodSync(path, 0o644);
+  whileFailing(t, 'chmodSync', 'EPERM', () => closeToOthers(path));
+  assert.throws(() => whileFailing(t, 'chmodSync', 'EIO', () => closeToOthers(path)), /EIO/);
+});
+
+test('a directory cannot be created below one that refuses writes', (t) => {
+  const mayCreate = () => mayWriteIn(join(scratch(t), 'a/b'));
+  assert.deepEqual([mayCreate(), whileFailing(t, 'accessSync', 'EROFS', mayCreate)], [true, false]);
 });

@@ -1,6 +1,6 @@
 /** Invalid backup files: damaged, cut off, or something else. Commands report it with advice and create nothing. */
 import assert from 'node:assert/strict';
-import {
+import fs, {
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -11,6 +11,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -208,4 +209,22 @@ test('a restoration does not replace a data directory that is a link', async () 
   const { stderr } = await run(['snapshot', 'restore', path, '--data-dir', `${path}.x`]);
   assert.match(stderr, /is a link, or where a disk is mounted/);
   assert.equal(realpathSync(`${path}.x`), realpathSync(`${path}.disk`));
+});
+
+test('a restoration does not replace a directory in which a disk is mounted', async (t) => {
+  const path = fileWith(whole);
+  const mount = `${path}.x/files-blobs`;
+  mkdirSync(mount, { recursive: true });
+  const { statSync } = fs;
+  const { ino } = statSync(mount);
+  const stat = t.mock.method(fs, 'statSync', (...given: Parameters<typeof statSync>) =>
+    given[0] === mount ? Object.assign(statSync(mount), { dev: -1 }) : statSync(...given),
+  );
+  syncBuiltinESMExports();
+  const { stderr } = await run(['snapshot', 'restore', path, '--data-dir', `${path}.x`]).finally(() => {
+    stat.mock.restore();
+    syncBuiltinESMExports();
+  });
+  assert.match(stderr, /a disk is mounted at .*files-blobs/);
+  assert.deepEqual([readdirSync(`${path}.x`), statSync(mount).ino], [['files-blobs'], ino]);
 });

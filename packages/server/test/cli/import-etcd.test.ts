@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '@synod/network/test/until.ts';
+import { EtcdCopy } from '../../src/cli/imports/etcd-copy.ts';
 import { TestCluster } from '../member/test-cluster.ts';
 import { run, SynodProcess } from './synod-process.ts';
 
@@ -48,4 +49,13 @@ test('refuses a destination that is the source, and leaves its history', { timeo
   const { code, stderr } = await synod('import-etcd', other!);
   assert.match(`${code} ${stderr}`, /^128 .*is both the source and the destination/);
   assert.equal((await synod('get', 'a', '--rev=2')).stdout, 'a\nold\n');
+});
+
+test('the last compaction may have been done already, and any other failure of it fails the import', async () => {
+  const finishWith = (message: string) => {
+    const target = { call: () => Promise.reject(new Error(message)) };
+    return new EtcdCopy({ target, isWhole: true, options: {} } as never).finish(true);
+  };
+  await finishWith('etcdserver: mvcc: required revision has been compacted');
+  await assert.rejects(finishWith('etcdserver: no leader'), /no leader/);
 });

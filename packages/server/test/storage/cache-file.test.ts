@@ -104,3 +104,11 @@ test('a save that is given up, or that the disk refuses, leaves the last file an
   mkdirSync(`${path}.part`);
   assert.deepEqual([await save(), isUsed()], [false, true]);
 });
+
+test('a store with too many other rows saves no file, and does not use an earlier one', async (t) => {
+  const { backend, commit, save, isUsed } = await stored(t);
+  await save();
+  for (let row = 70; row < 5000; row++) backend.put(TABLE.revisions, rowKey(row, 0), Buffer.from('v'));
+  await commit();
+  assert.deepEqual([isUsed(), await save()], [false, false]);
+});

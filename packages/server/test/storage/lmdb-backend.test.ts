@@ -14,6 +14,7 @@ import { encodeMeta, META_KEY } from '@synod/coordination/state/meta-row.ts';
 import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
 import { type BackendUnderTest, backendContract } from '../../../coordination/test/backend/contract-suite.ts';
 import { LmdbBackend } from '../../src/engine/storage/lmdb-backend.ts';
+import { LmdbEnvironment } from '../../src/engine/storage/lmdb-environment.ts';
 import { prepareStoreFile } from '../../src/engine/storage/store-file.ts';
 
 function subjectIn(directory: string): BackendUnderTest {
@@ -272,3 +273,34 @@ for (const [call, fake, message] of [
     assert.match(String(error), message);
     assert.deepEqual(lengths, [2000, 2000]);
   });
+
+test('a store whose first sync fails does not open, and is closed again', async (t) => {
+  const path = join(scratchDirectory(t), 'store');
+  const close = t.mock.method(LmdbEnvironment.prototype, 'close');
+  const sync = t.mock.method(fs, 'fsyncSync', () => assert.fail('EIO'));
+  syncBuiltinESMExports();
+  try {
+    assert.throws(() => new LmdbEnvironment(path), /EIO/);
+  } finally {
+    sync.mock.restore();
+    syncBuiltinESMExports();
+  }
+  assert.equal(close.mock.callCount(), 1);
+  await close.mock.calls[0]!.result;
+});
+
+test('a copy of the store that fails gives its error, and names a full disk as the cause', async (t) => {
+  const directory = scratchDirectory(t);
+  const environment = new LmdbEnvironment(join(directory, 'store'));
+  const copy = () => environment.copyTo(join(directory, 'store', 'copy'));
+  const withRoom = await copy();
+  const space = t.mock.method(fs, 'statfsSync', (() => ({ bsize: 4096, blocks: 1000, bavail: 0 })) as never);
+  syncBuiltinESMExports();
+  const withoutRoom = await copy();
+  space.mock.restore();
+  syncBuiltinESMExports();
+  await environment.close();
+  assert.ok(withRoom instanceof Error);
+  assert.doesNotMatch(withRoom.message, /no space/);
+  assert.match(String(withoutRoom), /no space left on the device: 0 bytes free/);
+});

@@ -340,3 +340,18 @@ test('a repeated move has no second effect in a cluster that still has an earlie
   move('two');
   assert.deepEqual(files.all(), ['b=second']);
 });
+
+test('a version that is current only within one removal leaves no name and no blob in use', () => {
+  const files = new LoneState();
+  files.change('configureBucket', { bucket, versioning: 'enabled' });
+  const [, ...newer] = ['one', 'two', 'three'].map((etag) => files.put('a', etag));
+  const remove = (versions: readonly { versionId: string }[]) =>
+    files.change('remove', { bucket, files: versions.map(({ versionId }) => ({ key: 'a', versionId })) });
+  remove(newer.toReversed());
+  assert.deepEqual(files.all(), ['a=one']);
+  files.put('a', 'four');
+  remove(versionsOf(files).map(({ file }) => file));
+  files.pass(31 * DAY_MS);
+  files.pass(UNNAMED_MS);
+  assert.deepEqual([files.all(), versionsOf(files), files.blobCount], [[], [], 0]);
+});

@@ -10,7 +10,7 @@ import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { scratchDirectory } from '@synod/runtime/test/scratch-directory.ts';
-import { snapshotArchive } from '../../../src/capabilities/consul/moving/snapshot-file.ts';
+import { RECORD_TYPE, snapshotArchive } from '../../../src/capabilities/consul/moving/snapshot-file.ts';
 import { run } from '../../cli/synod-process.ts';
 import { clientOf, consulCluster, SETTINGS } from './consul-client.ts';
 
@@ -121,6 +121,19 @@ test('a restore leaves held keys, and brings none back that would have ended', L
   await lock('held', 'release');
   assert.equal((await consul.send('PUT /v1/snapshot', { body })).status, 200);
   assert.deepEqual(JSON.parse((await consul.send('/v1/kv/?keys')).text), ['held', 'leased-after']);
+
+  // Consul's own files have sessions. A key that would end with its session is not restored.
+  const behaviors = ['delete', 'release'];
+  const records = [
+    ...behaviors.map((ID) => ({ type: RECORD_TYPE.session, fields: { ID, Behavior: ID } })),
+    ...behaviors.map((Key) => ({
+      type: RECORD_TYPE.key,
+      fields: { Key, Session: Key, CreateIndex: 1, ModifyIndex: 1 },
+    })),
+  ];
+  const consuls = gzipSync(await buffer(snapshotArchive({ index: 1, records, backup: Readable.from([]) })));
+  assert.equal((await consul.send('PUT /v1/snapshot', { body: consuls })).status, 200);
+  assert.deepEqual(JSON.parse((await consul.send('/v1/kv/?keys')).text), ['held', 'leased-after', 'release']);
 });
 
 test('revisions and indexes pass 2^32, also through a compaction and a restart', LIMIT, async (t) => {

@@ -1,6 +1,7 @@
 /** From which moment lifecycle rules and conditions count the age of an upload, or of a file that was moved. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { MemoryBackend } from '@synod/coordination';
 import type { FileAccess } from '@synod/coordination/files/model/file-access.ts';
 import type { FileChanges } from '@synod/coordination/files/model/file-changes.ts';
@@ -11,7 +12,7 @@ import { FilesState } from '@synod/coordination/files/state/files-state.ts';
 import { UNMETERED } from '@synod/coordination/state/apply-meter.ts';
 import { ATTRIBUTE } from '../../../src/capabilities/files/exchange/attribute-names.ts';
 import { httpDate, isNotModified } from '../../../src/capabilities/files/exchange/preconditions.ts';
-import { sweepBucket } from '../../../src/capabilities/files/s3/rules/lifecycle-sweeps.ts';
+import { LifecycleSweeps, sweepBucket } from '../../../src/capabilities/files/s3/rules/lifecycle-sweeps.ts';
 
 const bucket = 'team';
 const NONCURRENT =
@@ -131,4 +132,36 @@ test('a sweep aborts the old uploads of its prefix on every page, and no others'
     entries.map(({ key }) => key),
     ['kept', 'tmp/young'],
   );
+});
+
+test('only the leader sweeps regularly, only buckets with rules, and also after one has failed', async () => {
+  const attributes = { [ATTRIBUTE.lifecycle]: '' };
+  const buckets = [
+    { name: 'broken', attributes },
+    { name: 'plain', attributes: {} },
+    { name: 'ruled', attributes },
+  ];
+  const seen: string[] = [];
+  let isLeader = false;
+  let regularly = async (): Promise<void> => {};
+  const host = {
+    isLeader: async () => isLeader,
+    passedMs: async () => 0,
+    tasks: { every: (_name: string, _everyMs: number, task: typeof regularly) => (regularly = task) },
+    log: { warn: () => seen.push('a warning') },
+    files: {
+      async ask(kind: string, question: { bucket: string }) {
+        if (kind === 'buckets') return buckets;
+        seen.push(question.bucket);
+        if (question.bucket === 'broken') throw new Error('no quorum');
+        return { attributes: {} };
+      },
+    },
+  };
+  new LifecycleSweeps(host as never).start();
+  await regularly().then(nextTurn);
+  assert.equal(seen.length, 0);
+  isLeader = true;
+  await regularly().then(nextTurn);
+  assert.deepEqual(seen, ['broken', 'a warning', 'ruled']);
 });

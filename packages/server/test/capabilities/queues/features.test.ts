@@ -296,6 +296,25 @@ test('the last page of dead letters names no next one, although a later one was 
   assert.deepEqual(Object.keys(await client.call('ListFailedJobs', { QueueUrl: 'paged' })), ['Jobs']);
 });
 
+test('failed jobs are removed page by page, and a job that fails meanwhile stays', async () => {
+  await using app = await connect(endpoint);
+  const queue = app.queue('swept', { attempts: 1 });
+  const fail = async (id: string): Promise<void> => {
+    await queue.send(1, { id });
+    await (await queue.receive())[0]!.fail('no');
+  };
+  const remove = (NextToken?: unknown) =>
+    client.call('RemoveFailedJobs', { QueueUrl: 'swept', MaxResults: 2, NextToken });
+  for (const id of ['a', 'b', 'c']) await fail(id);
+  const first = await remove();
+  assert.equal(first['Count'], 2);
+  await fail('late');
+  await assert.rejects(remove('1-2'), INVALID);
+  assert.deepEqual(await remove(first['NextToken']), { Count: 1 });
+  const states = await Promise.all(['a', 'b', 'c', 'late'].map(async (id) => (await queue.job(id))?.state));
+  assert.deepEqual(states, [undefined, undefined, undefined, 'failed']);
+});
+
 test('without access keys, other machines and web pages are refused', async () => {
   for (const headers of [
     { origin: 'https://page.test' },

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -361,6 +362,20 @@ test('saves a complete snapshot or no file', async (context) => {
     stderr: '',
   });
   assert.deepEqual(readFileSync(file), Buffer.concat(pieces));
+});
+
+test('syncs a large snapshot while it arrives, and saves no file if such a sync fails', async (context) => {
+  const file = join(directory(context), 'backup.db');
+  const messages = Array.from({ length: 6 }, () => ({ blob: Buffer.alloc(2 ** 20) }));
+  const stub = await StubServer.start(context, () => ({ kind: 'answers', messages }));
+  const save = () => run([`--endpoints=${stub.endpoint}`, 'snapshot', 'save', file]);
+  await using handle = await open(import.meta.filename);
+  const { mock } = context.mock.method(Object.getPrototypeOf(handle), 'datasync', async () => {});
+  mock.mockImplementationOnce(() => Promise.reject(new Error('EIO')));
+  assert.match((await save()).stderr, /could not save .*EIO/);
+  assert.deepEqual([existsSync(file), existsSync(`${file}.part`)], [false, false]);
+  mock.resetCalls();
+  assert.deepEqual([(await save()).code, mock.callCount()], [0, 2]);
 });
 
 test('adds, updates and removes members, and moves the leader', async (context) => {
