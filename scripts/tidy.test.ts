@@ -467,21 +467,21 @@ test('the package synod has the external dependencies of all workspace packages'
   assert.deepEqual(dependenciesOf('package.json'), Object.fromEntries(external.sort()));
 });
 
-test('the lock file has the optional packages of all platforms', () => {
+test('the lock files have the optional packages of all platforms', () => {
   // npm omits packages that its registry does not offer at that moment. Then `npm ci` rejects the lock file on every platform.
-  const lock = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
-    readonly packages: Readonly<
-      Record<string, { readonly optionalDependencies?: Readonly<Record<string, string>> }>
-    >;
-  };
   const offences: string[] = [];
-  for (const [path, { optionalDependencies = {} }] of Object.entries(lock.packages)) {
-    for (const name of Object.keys(optionalDependencies)) {
-      const candidates = [`node_modules/${name}`, `${path}/node_modules/${name}`];
-      if (!candidates.some((candidate) => candidate in lock.packages)) offences.push(`${path} → ${name}`);
-    }
+  for (const file of ['package-lock.json', 'site/package-lock.json']) {
+    const packages: Record<string, { optionalDependencies?: object }> = JSON.parse(
+      readFileSync(join(root, file), 'utf8'),
+    ).packages;
+    for (const [path, { optionalDependencies = {} }] of Object.entries(packages))
+      for (const name of Object.keys(optionalDependencies)) {
+        const candidates = [`node_modules/${name}`, `${path}/node_modules/${name}`];
+        if (!candidates.some((candidate) => candidate in packages))
+          offences.push(`${file}: ${path} → ${name}`);
+      }
   }
-  expectNone(offences, 'add the entry (version, os, cpu, "optional": true) to package-lock.json');
+  expectNone(offences, 'add the entry (version, os, cpu, "optional": true) to the lock file');
 });
 
 test('the source has no markers of unfinished work, suppressed checks or merge conflicts', () => {

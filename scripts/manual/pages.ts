@@ -1,11 +1,11 @@
 /** Turns the repository's Markdown into the pages of the site. The sources keep the plain form that GitHub shows. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, extname, join } from 'node:path/posix';
+import { dirname, join } from 'node:path/posix';
 
 const root = join(import.meta.dirname, '../..');
 const INDEX = 'docs/README.md';
 /** A block of code, code in a line, or the target of a link inside the repository. Only the last has groups. */
-const CODE_OR_LINK = /^ *```[\s\S]*?^ *```|`[^`\n]*`|\]\((?![a-z]+:|#)([^)#\s]+)(#[^)]*)?\)/gm;
+const CODE_OR_LINK = /^ *```[\s\S]*?^ *```|^~~~[\s\S]*|`[^`\n]*`|\]\((?![a-z]+:|#)([^)#\s]+)(#[^)]*)?\)/gm;
 const PICTURE = /\.(png|svg)$/;
 
 export type NavigationItem =
@@ -96,9 +96,12 @@ function titleOf(text: string): string {
 
 /** A page for a linked file or folder, since the site cannot know where the repository is hosted. */
 function listingOf(path: string): string {
-  if (statSync(join(root, path)).isFile())
-    return `# ${path}\n\n\`\`\`\`${/^\.(ts|js|json|yaml)$/.test(extname(path)) ? extname(path).slice(1) : ''}\n${textOf(path)}\`\`\`\`\n`;
-  const names = readdirSync(join(root, path)).filter((name) => !/^(\.|node_modules$)/.test(name));
+  if (statSync(join(root, path)).isFile()) {
+    const language = /(?<=\.)(ts|js|json|yaml)$/.exec(path)?.[0] ?? '';
+    return `# ${path}\n\n~~~${language}\n${textOf(path)}~~~\n`;
+  }
+  // An example that has run may have left credentials and data in its folder.
+  const names = readdirSync(join(root, path)).filter((name) => /\.(ts|js|txt)$/.test(name));
   return `# ${path}\n\n${names.map((name) => `- [${name}](${path}/${name})\n`).join('')}`;
 }
 

@@ -57,6 +57,7 @@ function checkReady(): void {
   const changes = run(root, 'git', 'status', '--porcelain', '--untracked-files=no');
   if (changes !== '')
     throw new Error(`the release would lack these changes. Commit or stash them:\n${changes}`);
+  mkdirSync(out, { recursive: true });
 }
 
 /** Returns the directory that has them. */
