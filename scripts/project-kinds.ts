@@ -150,7 +150,7 @@ function tryLibraryAlone(project: Project): void {
   assert.deepEqual(globSync('*', { cwd: modules }), ['synod-consensus']);
   const files = globSync('**', { cwd: modules }).filter((path) => statSync(join(modules, path)).isFile());
   assert.deepEqual(
-    files.filter((path) => !/(\.(js|map|d\.c?ts|json)|LICENSE)$/.test(path)),
+    files.filter((path) => !/(\.(js|map|d\.c?ts|json)|LICENSE|README\.md)$/.test(path)),
     [],
   );
   // Each file takes whole blocks of the disk.
