@@ -25,8 +25,9 @@ const hasFewTasks = [
 const hasLittleAddressSpace = /^Max address space +\d/m.test(limits);
 
 /**
- * Without the first flag, every few megabytes of buffers cause a full collection. Node 22 lacks that flag. V8 lets dead young buffers reach four times the
- * second size. That must fit into the room by which a small heap may grow, or a stream of data again causes full collections.
+ * Without the first flag, which Node 22 lacks, a stream of buffers causes frequent full collections.
+ * V8 lets dead young buffers reach four times the second flag's size. That must fit into the room by which a small heap may grow,
+ * or the full collections return.
  */
 const BUFFER_FLAGS = [
   ...(NODE_MAJOR >= 24 && NODE_MAJOR <= 26 ? ['--external-memory-accounted-in-global-limit'] : []),
